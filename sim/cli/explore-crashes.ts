@@ -187,6 +187,8 @@ export async function exploreCrashStates(
   const verdict = await examination.run(source).finally(progress.end);
   const crashStates = source.account();
   const lines = crashStatesLines(crashStates, files);
+  const isCutShort = signal.aborted && crashStates.obstacle === undefined && crashStates.findings.length === 0;
+  if (isCutShort) lines.push('The search was interrupted, so it gives no verdict.');
   if (report.output === 'json') console.log(crashStatesJson(verdict, crashStates, files));
   else if (crashStates.obstacle === undefined) console.log(lines.join('\n'));
   else if (signal.aborted) console.log('Interrupted before any crash state was judged.');

@@ -92,7 +92,7 @@ onLinux('a search whose accepted finding follows every crash of a step does not 
   const usage = { steps: ['app: echo milk >/data/a'], accept: ['already running'] };
   const found = await search(app(start, usage), { deadlineMs: 0, overtimeMs: Infinity });
   assert.equal([found.findings, found.verdict.exitCode], [[], 2]);
-  assert.match(found.verdict.problems[0].message, /checked no data after a .* in step 1/);
+  assert.match(found.verdict.problems[0].message, /could check no data following .*"already running" hides it/);
   assert.match(reportOf(found), 'whose data was not checked');
   assert.not.match(reportOf(found), 'covered the minimum');
 });
@@ -104,40 +104,65 @@ onLinux('accepting the first start excuses no write that is lost afterwards', as
       steps: [`app: ${functions}; save notes milk`],
       looks,
     }),
-    'cannot write': app(halfSetUp, { steps: [`app: ${functions}; [ ! -e two ] || save notes milk`], looks }),
+    'cannot write': app(halfSetUp, {
+      steps: [`app: ${functions}; [ ! -e two ] || save notes milk`],
+      looks: ['app: cat /data/notes'],
+    }),
   };
   for (const [symptom, scenario] of Object.entries(cases)) {
     const damage = await damageAfterKill(scenario, 0, '/data/one');
-    assert.equal([damage.symptom, damage.isAcceptedBy('first start')], [symptom, false]);
+    assert.equal(
+      [damage.symptom, ...['first start', 'No such file'].map(damage.isAcceptedBy)],
+      [symptom, false, false],
+    );
   }
 });
 
 onLinux('accepting the first start excuses no damage to the data that a bind mount came with', async () => {
+  function projectOf(start) {
+    const scenario = project({ web: service(`${start}; ${serve()}`) }, { looks: ['web: cat /data/notes'] });
+    mkdirSync(join(scenario.compose, 'data'));
+    for (const name of ['notes', 'log']) writeFileSync(join(scenario.compose, 'data', name), 'milk\n');
+    return scenario;
+  }
+  const wipe = 'if [ -e one ] && [ ! -e two ]; then : >notes; save two 1; fi';
+  for (const start of [`${wipe}; ${halfSetUp}`, `${wipe}; [ -s notes ]; ${halfSetUp}`])
+    assert.not((await damageAfterKill(projectOf(start), 0, '/data/one')).isAcceptedBy('first start'));
   const migrate = '[ -e done ] || { old=$(cat notes); echo $old >notes; sync notes; save done 1; }';
-  const start = `${halfSetUp}; [ -e two ]; ${migrate}; ${serve()}`;
-  const scenario = project({ web: service(start) }, { looks: ['web: cat /data/notes'] });
-  mkdirSync(join(scenario.compose, 'data'));
-  writeFileSync(join(scenario.compose, 'data/notes'), 'milk\n');
+  const scenario = projectOf(`echo start >>log; ${halfSetUp}; [ -e two ]; [ -s notes ]; ${migrate}`);
   assert.not((await damageAfterKill(scenario, 0, '/data/notes')).isAcceptedBy('first start'));
   assert.ok((await damageAfterKill(scenario, 0, '/data/one')).isAcceptedBy('first start'));
 });
 
-onLinux(
-  "lost data is accepted by both sides of its line, but not by an error's words or the expected data",
-  async () => {
-    const steps = [`app: ${functions}; save notes milk`, `app: ${functions}; rm notes; save notes 'milk tea'`];
-    const scenario = app('true', { steps, looks: ['app: cat /data/notes'] });
-    const { symptom, said, isAcceptedBy } = await damageAfterKill(scenario, 2, '/data/notes');
-    assert.is(symptom, 'loses older data');
-    assert.match(said, /No such file.* instead of "milk tea"/);
-    assert.equal(['No such file', 'milk', 'instead of', said].map(isAcceptedBy), [false, false, false, true]);
-  },
-);
+onLinux('no text accepts lost data', async () => {
+  const steps = [`app: ${functions}; save notes milk`, `app: ${functions}; rm notes; save notes 'milk tea'`];
+  const scenario = app('true', { steps, looks: ['app: cat /data/notes'] });
+  const { symptom, said, isAcceptedBy } = await damageAfterKill(scenario, 2, '/data/notes');
+  assert.is(symptom, 'loses older data');
+  assert.match(said, /No such file.* instead of "milk"/);
+  assert.equal(['No such file', 'milk', said].map(isAcceptedBy), [false, false, false]);
+});
+
+onLinux('an accepted failure of the look is not taken for a lost step', async () => {
+  const check = 'cd /data; [ ! -e index ] || [ -s index ] || { echo the index is empty; exit 1; }';
+  const steps = [`app: ${check}; echo milk >notes; sync; echo 1 >index`];
+  const usage = { steps, looks: [`app: ${check}; cat notes`], require: ['durability'], accept: ['index is empty'] };
+  const { findings, notes } = await search(app('true', usage), untilVerdict);
+  assert.equal(findings, []);
+  assert.match(notes.join(), 'was not checked');
+});
+
+onLinux('a search whose accepted finding hides every restart on Docker does not pass', async () => {
+  const web = service(`[ ! -e /pid ] || { echo error: already running; exit 1; }; : >/pid; sync; save a 1; ${serve()}`);
+  const { verdict, coverage } = await search(project({ web }, { accept: ['already running'] }), untilVerdict);
+  assert.is(verdict.exitCode, 2);
+  assert.match(coverage.unchecked.crash, 'restart on Docker');
+});
 
 onLinux('an error that a service has got over excuses no later failure', async () => {
   const steps = [`app: ${functions}; : >busy; save notes milk; rm busy`];
   const heal = '[ ! -e busy ] || [ -e seen ] || { save seen 1; echo fatal: stale cache; exit 1; }';
-  const stuck = app(`${heal}; [ ! -e busy ] || { echo error: torn notes; exit 1; }`, { steps });
+  const stuck = app(`${heal}; [ ! -e busy ] || { echo torn notes; exit 1; }`, { steps });
   const down = await damageAfterKill(stuck, 1, '/data/busy');
   assert.equal(['stale cache', 'torn notes'].map(down.isAcceptedBy), [false, true]);
 
@@ -150,15 +175,16 @@ onLinux('an error that a service has got over excuses no later failure', async (
   assert.ok((await damageAfterKill(app(complains, { steps, looks }), 1, '/data/busy')).isAcceptedBy('still busy'));
 });
 
-onLinux('a search whose accepted finding follows every kill within a step does not pass', async () => {
-  const steps = ['app: cd /data; : >lock; echo milk >notes; sync notes; rm lock; sync .'];
+onLinux('a search whose accepted finding hides the kills at another file does not pass', async () => {
+  const steps = ['app: cd /data; echo 1 >>log; : >lock; echo milk >notes; sync notes; rm lock; echo 2 >>log; sync'];
   const usage = { steps, looks: ['app: cat /data/notes'], accept: ['is locked'] };
   const start = '[ ! -e lock ] || { echo it is locked; exit 1; }; [ -e notes ] || save notes tea';
   const { findings, verdict, coverage } = await search(app(start, usage), untilVerdict);
-  assert.equal([findings, verdict.exitCode, coverage.unchecked], [[], 2, 'kill of app in step 1']);
+  assert.equal([findings, verdict.exitCode], [[], 2]);
+  assert.match(coverage.unchecked.crash, /a kill after the truncation of .data.notes.* in step 1/);
 });
 
-onLinux('other kills are tried in place of those that an accepted finding hides', async () => {
+onLinux('an accepted finding that hides only the kills at its own file passes', async () => {
   const steps = [`app: ${functions}; : >lock; rm lock; echo 1 >>log; echo 2 >>log; echo 3 >>log; sync`];
   const start = '[ ! -e lock ] || { echo it is locked; exit 1; }; [ -e log ] || save log 0';
   const { verdict, covered, coverage } = await search(app(start, { steps, accept: ['is locked'] }), untilVerdict);

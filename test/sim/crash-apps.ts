@@ -32,6 +32,7 @@ if (!obstacle) {
   execFileSync('sh', ['-c', `cp /bin/busybox . && ${links}`], { cwd: join(root, 'bin') });
   mkdirSync(join(root, 'data'));
   writeFileSync(join(root, 'data/greeting'), 'hello\n');
+  writeFileSync(join(root, 'image.conf'), 'on\n');
 }
 
 export const idle = 'trap exit TERM; : >/ready; sleep 9999 & wait';

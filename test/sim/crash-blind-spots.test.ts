@@ -45,7 +45,7 @@ onLinux('a look that is cut before any step shows is refused, and one that is cu
   assert.match((await searchWith(`cat /data/a; ${filler}`)).warnings.join(), 'more than 256 KiB');
 });
 
-onLinux('an upgrade that loses all data by itself is refused, and one that loses some gets a warning', async () => {
+onLinux("an upgrade that loses the steps' data by itself is refused, and another change gets a warning", async () => {
   const usage = { steps: [`web: ${functions}; save a 'milk tea'`], looks: ['web: cat /data/a'] };
   const web = service(`[ -e a ] || save a none; ${serve()}`);
   function upgradeTo(script) {
@@ -55,7 +55,7 @@ onLinux('an upgrade that loses all data by itself is refused, and one that loses
   const total = await upgradeTo('save a none');
   assert.match(
     total.obstacle,
-    /loses the steps' data without any crash: the look shows "milk tea" before it, but "none"/,
+    /seems to lose the steps' data without any crash: the look shows "milk tea" before it, but "none"/,
   );
   assert.is(total.verdict.exitCode, 2);
   // Such a look fails before the step, and has a label that outlasts the data.
@@ -66,7 +66,7 @@ onLinux('an upgrade that loses all data by itself is refused, and one that loses
   };
   assert.match(
     (await search(project({ web: service(serve()) }, labelled), { triesMax: 1 })).obstacle,
-    "loses the steps' data",
+    "seems to lose the steps' data",
   );
   // A label that the step names too, and a look that goes back to an earlier step.
   const named = { ...labelled, steps: [`web: ${functions}; save a milk # notes`] };
@@ -75,9 +75,19 @@ onLinux('an upgrade that loses all data by itself is refused, and one that loses
   const back = { ...labelled, steps: [`web: ${functions}; save a none`, secret], upgrade };
   for (const each of [named, back]) {
     const { obstacle } = await search(project({ web: service(serve()) }, each), { triesMax: 1 });
-    assert.match(obstacle ?? '', "loses the steps' data");
+    assert.match(obstacle ?? '', "seems to lose the steps' data");
   }
-  assert.match((await upgradeTo('save a milk')).warnings.join(), 'the upgrade may lose data');
+  assert.match((await upgradeTo('save a milk')).obstacle, 'which lacks "tea"');
+  const numbered = { steps: [`web: ${functions}; sleep 1; save a milk`], looks: ['web: cat /data/version /data/a'] };
+  const [one, two] = [1, 2].map((version) => ({ web: service(`save version ${version}; ${serve()}`) }));
+  const renumbered = await search(project(one, { ...numbered, upgrade: project(two).compose }), { triesMax: 1 });
+  assert.match(renumbered.warnings.join(), 'the upgrade may lose data');
+  const undeleted = { ...usage, steps: [...usage.steps, `web: ${functions}; save a milk`] };
+  const revived = project({ web: service(`save a 'milk tea'; ${serve()}`) }).compose;
+  assert.match(
+    (await search(project({ web }, { ...undeleted, upgrade: revived }), { triesMax: 1 })).obstacle,
+    'to lose',
+  );
   const idleUpgrade = (await upgradeTo('true')).warnings.join();
   assert.match(idleUpgrade, 'the upgrade writes to no volume');
   assert.not.match(idleUpgrade, 'may lose data');
@@ -154,6 +164,39 @@ onLinux("a program that refuses the permissions of a new pod's fsGroup fails wit
   const { obstacle, findings } = await search(scenario, { triesMax: 3 });
   assert.equal(findings, []);
   assert.match(obstacle, /a clean restart after the first start fails without any crash.*invalid permissions/);
+});
+
+onLinux('a write that destroys older data after a recovery is a finding', async () => {
+  const add = (note) =>
+    `app: ${functions}; old=$(cat notes); [ ! -e busy ] || old=; : >busy; save notes "$old ${note}"; rm busy; sync .`;
+  const usage = { steps: [add('tea')], looks: ['app: cat /data/notes'] };
+  const inStep = await search(app('[ -e notes ] || save notes milk', usage), { triesMax: 12 });
+  assert.match(reportOf(inStep), /step 1 works afterwards, but destroys older data.*"tea" instead of "milk tea"/s);
+  // After a crash of the restart, the last step is taken once more.
+  const start = 'if [ -e notes ] && [ ! -e busy ]; then : >busy; rm busy; fi; [ -e notes ] || save notes milk';
+  const steps = [`app: ${functions}; old=$(cat notes); [ ! -e busy ] || old=; save notes "$old tea"`];
+  const { findings } = await search(app(start, { ...usage, steps }), { triesMax: 12 });
+  assert.equal(
+    findings.map(({ phase, symptom }) => [phase, symptom]),
+    [['a restart', 'loses older data']],
+  );
+});
+
+onLinux('a look that fails before a step does not blind the others', async () => {
+  const steps = [`app: ${functions}; old=$(cat users); echo $old >users; sync users; save orders milk`];
+  const looks = ['app: cat /data/users', 'app: cat /data/orders'];
+  const found = await search(app('[ -e users ] || save users ann', { steps, looks }), { triesMax: 20 });
+  assert.equal(brief(found), ['loses older data, kill, /data/users']);
+});
+
+onLinux("the minimum empties an image's file that the entrypoint rewrites", async () => {
+  const web = service(`old=$(cat /image.conf); echo $old >/image.conf; save a; ${serve()}`);
+  assert.match((await minimumOf(project({ web }))).join(), 'a kill after the truncation of /image.conf');
+});
+
+onLinux('a service that never starts is also quoted from its first start', async () => {
+  const start = '[ ! -e half ] || { echo error: half set up; exit 1; }; : >half; echo error: no route; exit 1';
+  assert.match((await search(app(start))).obstacle, /half set up\nAt its first start, it said: error: no route/);
 });
 
 onLinux('the progress line says how many states a pass needs', async () => {

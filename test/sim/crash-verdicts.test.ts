@@ -58,7 +58,7 @@ onLinux('a service that needs its depends_on is a finding on Docker, if that sta
       triesMax: 9,
     });
   const [{ dockerCause, logged }] = (await searchWith('always')).findings;
-  assert.equal([dockerCause, logged], ['start order', { service: 'web', line: 'error: no database' }]);
+  assert.equal([dockerCause, logged], ['start order', { service: 'web', line: 'error: no database', isEarlier: true }]);
   const byHand = await searchWith('no');
   assert.equal(
     [byHand.findings.filter(({ dockerCause: cause }) => cause === 'start order'), byHand.onDocker > 0],

@@ -38,8 +38,10 @@ export function fileKindsOf(
   patterns: PathPatterns,
   reads: Reads | undefined,
 ): Map<string, FileKind> {
+  const ofImages = new Set(operations.flatMap((each) => (each.kind === 'stored' ? (each.adoptedPath ?? []) : [])));
   const files = [...treatmentsOf(operations)].map(([path, { pod, calls }]) => {
-    const reader = readerOf(path, reads);
+    // Reads of an image's file aren't seen until it has been changed, and an entrypoint reads what it rewrites.
+    const reader = ofImages.has(path) && calls.has('truncate') ? 'start' : readerOf(path, reads);
     // A program that reads its files tells their formats apart.
     const format = reader === undefined ? '' : `${reader} ${maskedPath(extname(path))}`;
     const likeness = `${pod} ${[...calls].sort().join()} ${format}`;

@@ -27,7 +27,7 @@ function findingLines(finding: CrashFinding, file: string): string[] {
     ['After', crash],
     ['Step', step ?? ''],
     [symptom === 'does not start' ? 'It said' : 'Got', said],
-    ['Logged', logged === undefined ? '' : `${logged.service}: ${logged.line}`],
+    [logged?.isEarlier ? 'Earlier' : 'Logged', logged === undefined ? '' : `${logged.service}: ${logged.line}`],
     ['Takes', takesText(finding)],
     ['Applies', reachText(finding)],
     ['Window', windowText(finding)],

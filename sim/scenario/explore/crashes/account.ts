@@ -7,7 +7,6 @@ import type { Course } from '../../runner/crashes/course.ts';
 import { crashText } from '../../runner/crashes/description.ts';
 import { scratchWarnings } from '../../runner/crashes/scratch-files.ts';
 import { checkOf, keyOf } from '../../runner/crashes/services.ts';
-import type { Complaint } from '../../runner/crashes/session.ts';
 import { phaseOf, unorderedAt } from '../../runner/crashes/trial.ts';
 import type { Damage, Symptom } from '../../runner/crashes/trial.ts';
 import { counted } from '../../runner/explain/phrases.ts';
@@ -40,8 +39,7 @@ export interface CrashAccount {
   readonly obstacle?: string;
 }
 
-export interface CrashFinding extends Pick<Damage, 'symptom' | 'text' | 'said'> {
-  readonly logged?: Omit<Complaint, 'isEarlier'>;
+export interface CrashFinding extends Pick<Damage, 'symptom' | 'text' | 'said' | 'logged'> {
   /** Its place among the command's findings. */
   readonly index: number;
   readonly phase: string;
@@ -134,7 +132,7 @@ function findingOf(course: Course, group: Group, index: number): CrashFinding {
     symptom,
     text,
     said,
-    ...(logged && { logged: { service: logged.service, line: logged.line } }),
+    ...(logged && { logged }),
     phase: title,
     ...(action && { step: action.text }),
     crash,
@@ -188,7 +186,7 @@ function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {
     const { states, unchecked, damage, crash } = example;
     const which = unchecked === states ? 'whose data' : `in ${unchecked} of which the data`;
     const hidden = unchecked === 0 ? '' : `, ${which} was not checked`;
-    return `the accepted finding "${text}" is in ${counted(states, 'state')}${hidden}. For example, after ${crash}, ${damage.text}`;
+    return `the accepted finding "${text}" is in ${counted(states, 'state')}${hidden}. For example, following ${crash}, ${damage.text}`;
   });
 }
 
@@ -200,7 +198,7 @@ function remarkNotes({ remarks }: Tally): string[] {
         : ['a step is half done', 'atomicity'];
     return (
       `in ${states} of the states, ${what}, which is a finding only with --require ${guarantee}. ` +
-      `For example, after ${crash}, the look shows ${damage.said}`
+      `For example, following ${crash}, the look shows ${damage.said}`
     );
   });
 }

@@ -16,10 +16,10 @@ const cutAdvice = 'have it print less, such as only what the steps write';
 export function requireVisibleData(course: Course): void {
   if (isLookCut(course) && showsNoStep(course)) throw new BadInput(`${cutText}. No step shows there; ${cutAdvice}`);
   const loss = lossInUpgrade(course);
-  if (loss?.isCertain)
+  if (loss?.isGrave)
     throw new BadInput(
-      `the upgrade loses the steps' data without any crash: ${loss.text}; ` +
-        'check that both versions use the same volumes and paths, and that the look prints the data alike in both',
+      `the upgrade seems to lose the steps' data without any crash: ${loss.text}; ` +
+        'check that both versions use the same volumes and paths, and that the look prints the data alike in both, without labels that change',
     );
 }
 
@@ -41,17 +41,18 @@ export function showsNoStep({ phases }: Course): boolean {
 
 const isLookCut = ({ phases }: Course): boolean => phases.some(({ answer }) => answer.isCut === true);
 
-function lossInUpgrade({ phases }: Course): { isCertain: boolean; text: string } | undefined {
+function lossInUpgrade({ phases }: Course): { isGrave: boolean; text: string } | undefined {
   const [first, before, after] = [phases[0]?.answer, phases.at(-2)?.answer, phases.at(-1)?.answer];
   if (phases.at(-1)?.kind !== 'upgrade' || !first || !before?.isOk || !after) return undefined;
   const { lost, kept } = addedWords(first, before, after);
-  if (lost.length === 0) return undefined;
-  // Without a first answer, what is kept may be only the look's labels, which the steps may name too.
+  const goesBack = !fits(before, after) && phases.slice(0, -2).some(({ answer }) => fits(answer, after));
+  if (lost.length === 0 && !goesBack) return undefined;
+  // What is kept may be only the look's labels. A number or a short word may stand in a step by chance.
   const inSteps = new Set(phases.flatMap(({ action }) => wordsIn(action?.text ?? '')));
-  const mayBeAll = !first.isOk && lost.some((word) => inSteps.has(word));
-  const goesBack = phases.slice(0, -2).some(({ answer }) => fits(answer, after));
-  const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it`;
-  return { isCertain: kept.length === 0 || mayBeAll || goesBack, text };
+  const written = lost.find((word) => inSteps.has(word) && /\p{L}{3}/u.test(word));
+  const lack = written === undefined ? '' : `, which lacks "${written}"`;
+  const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it${lack}`;
+  return { isGrave: kept.length === 0 || written !== undefined || goesBack, text };
 }
 
 /** The uids of the pods that change a volume there. */

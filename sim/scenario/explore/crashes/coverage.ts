@@ -2,6 +2,7 @@
 
 import type { Coverage } from '../../crash-guarantees.ts';
 import { counted } from '../../runner/explain/phrases.ts';
+import type { Unchecked } from './hidden-data.ts';
 
 export interface CoverageAccount {
   readonly level: Coverage;
@@ -12,8 +13,7 @@ export interface CoverageAccount {
   readonly advice?: string;
   /** The first phase that wasn't crashed at all, because the recording was full. */
   readonly unrecorded?: string;
-  /** The first sort of crash whose data accepted findings have always hidden, such as "power cut in step 2". */
-  readonly unchecked?: string;
+  readonly unchecked?: Unchecked;
 }
 
 export interface Effort {
@@ -47,7 +47,7 @@ export const isCovered = ({ needed, reached, unrecorded, unchecked }: CoverageAc
 export function coverageText({ level, needed, reached, advice, unrecorded, unchecked }: CoverageAccount): string {
   if (unchecked !== undefined)
     return (
-      `checked no data after a ${unchecked}, since an accepted finding came first each time; ` +
+      `could check no data following ${unchecked.crash}, because the accepted finding "${unchecked.accepted}" hides it; ` +
       'work around that finding, as by removing a stale file in the entrypoint'
     );
   if (unrecorded !== undefined)

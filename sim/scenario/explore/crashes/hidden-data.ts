@@ -1,94 +1,115 @@
-// An accepted finding may keep the application down, so that nobody sees what else the crash has done. This follows
-// what such states leave unchecked, and chooses others to try in their place.
+// An accepted finding may keep the application down, so that nobody sees what else the crash has done. A pass allows
+// that only while the finding's own file is written. This chooses the further states that tell, and judges them.
 
 import type { ListedState } from '../../../programs/crashes/listing.ts';
 import { changeOf, isLayer } from '../../../programs/crashes/operations.ts';
 import { isOnDocker } from '../../../programs/crashes/states.ts';
-import { wholeFirstStart } from '../../runner/crashes/acceptance.ts';
+import type { FileChange } from '../../../programs/kernel/disk-events.ts';
+import { acceptanceOf, hidesData } from '../../runner/crashes/acceptance.ts';
 import type { Course } from '../../runner/crashes/course.ts';
+import { crashText } from '../../runner/crashes/description.ts';
 import { phaseOf } from '../../runner/crashes/trial.ts';
+import type { Damage } from '../../runner/crashes/trial.ts';
 
-/** For each sort of crash that is hidden, and for each hidden loss of all unsynced data. */
+/** Crashes after which nothing has checked the data, and the accepted text that is to blame. */
+export interface Unchecked {
+  /** Such as "any power cut at the end of step 2". */
+  readonly crash: string;
+  readonly accepted: string;
+}
+
+/** For each hidden state at the end of a phase. */
 const substitutesMax = 8;
 
 export class HiddenData {
   readonly #course: Course;
-  /** Sorts of crashes, as `#sortOf` words them, with the index of their phase. */
-  readonly #hidden = new Map<string, number>();
-  readonly #checked = new Set<string>();
-  readonly #wholeLosses: ListedState[] = [];
-  /** The counts at which a kill interrupts nothing, since the service has made its last change of several files. */
-  readonly #lastCounts: ReadonlySet<number>;
+  /** The hidden states that a pass needs, with the text that accepts each. */
+  readonly #hidden = new Map<ListedState, string>();
+  /** By `#keyOf`: whether the data was seen after any such state. */
+  readonly #isSeen = new Map<string, boolean>();
+  /** An accepted text, for as long as every state has been hidden. */
+  #hidingAll: string | false | undefined;
 
   constructor(course: Course) {
     this.#course = course;
-    this.#lastCounts = lastCountsOf(course);
   }
 
-  /** For a state that a pass needs. */
-  noteHidden(state: ListedState): void {
-    const sort = this.#sortOf(state);
-    if (sort === undefined) return;
-    this.#hidden.set(sort, state.span);
-    if (state.loses === 'all data' && !this.#isWaived(state.span)) this.#wholeLosses.push(state);
+  /** For each listed state that was tried. `isNeeded` says whether a pass needs it. */
+  note(state: ListedState, damage: Damage | undefined, isNeeded: boolean): void {
+    const accepted = damage !== undefined && hidesData(damage) ? acceptanceOf(this.#course, damage) : undefined;
+    const isAtStake = accepted !== undefined && damage?.isCuredByNewVolumes !== true;
+    const key = this.#keyOf(state);
+    if (key !== undefined) this.#isSeen.set(key, !isAtStake || this.#isSeen.get(key) === true);
+    if (isAtStake && isNeeded) this.#hidden.set(state, accepted);
+    if (this.#hidingAll !== false) this.#hidingAll = accepted ?? false;
   }
 
-  noteChecked(state: ListedState): void {
-    const sort = this.#checkedBy(state);
-    if (sort !== undefined) this.#checked.add(sort);
-  }
-
-  /** The sorts of crashes after which no data was seen, such as "power cut in step 2". The earliest come first. */
-  unchecked(): string[] {
-    return [...this.#hidden]
-      .filter(([sort, span]) => !this.#checked.has(sort) && !(this.#isWaived(span) && this.#checked.size > 0))
-      .sort(([, a], [, b]) => a - b)
-      .map(([sort]) => sort);
-  }
-
-  /** Those of the untried states that may show what is hidden. Where one file hides the others, each is lost alone. */
-  substitutesAmong(untried: readonly ListedState[]): Set<ListedState> {
-    const alike = this.unchecked().map((sort) => untried.filter((state) => this.#checkedBy(state) === sort));
-    const single = this.#wholeLosses.map(({ span, count }) => {
-      const own = untried.filter((each) => each.span === span && each.count === count && each.loses === 'data');
-      const byKind = Map.groupBy(own, (state) => (isOnDocker(state) ? undefined : state.kind));
-      byKind.delete(undefined);
-      return [...byKind.values()].flatMap((states) => states.slice(0, 1));
-    });
-    return new Set([...alike, ...single].flatMap((states) => states.slice(0, substitutesMax)));
-  }
-
-  #isWaived(span: number): boolean {
-    return span === 0 && this.#course.subject.accepted.includes(wholeFirstStart);
-  }
-
-  #checkedBy(state: ListedState): string | undefined {
-    return state.loses === 'nothing' && this.#lastCounts.has(state.count) ? undefined : this.#sortOf(state);
-  }
-
-  /** Undefined for a restart on Docker, since the volumes' damage shows in a failover too. */
-  #sortOf(state: ListedState): string | undefined {
-    if (isOnDocker(state)) return undefined;
-    const { title, project } = phaseOf(this.#course, { phase: state.span });
-    if (state.loses !== 'nothing') return `power cut in ${title}`;
-    const operation = this.#course.operations[state.count - 1];
-    const uid = operation && !isLayer(operation.volume) ? changeOf(operation)?.pod.uid : undefined;
-    const writer = project.pods.find(({ pod }) => pod.metadata.uid === uid);
-    return writer && `kill of ${writer.service} in ${title}`;
-  }
-}
-
-function lastCountsOf({ operations, phases }: Course): Set<number> {
-  const counts = new Set<number>();
-  for (const { from, to } of phases) {
-    const changes = operations.slice(from, to).flatMap((operation, index) => {
-      const change = isLayer(operation.volume) ? undefined : changeOf(operation);
-      return change === undefined ? [] : [{ uid: change.pod.uid, path: change.path, count: from + index + 1 }];
-    });
-    for (const own of Map.groupBy(changes, ({ uid }) => uid).values()) {
-      const last = own.at(-1);
-      if (last !== undefined && own.some(({ path }) => path !== last.path)) counts.add(last.count);
+  /** The states to try in place of the hidden ones. They are among `untried` wherever that lists them. */
+  substitutes(untried: readonly ListedState[]): Set<ListedState> {
+    const chosen = new Map<string | ListedState, ListedState>();
+    for (const hidden of this.#hidden.keys()) {
+      const own = untried.filter(({ span }) => span === hidden.span);
+      for (const state of this.#othersAtEnd(hidden, own)) chosen.set(state, state);
+      for (const neighbour of this.#neighboursOf(hidden)) {
+        const key = this.#keyOf(neighbour) as string;
+        if (!this.#isSeen.has(key)) chosen.set(key, own.find((each) => this.#keyOf(each) === key) ?? neighbour);
+      }
     }
+    return new Set(chosen.values());
   }
-  return counts;
+
+  /** The earliest, once the substitutes have been tried. */
+  unchecked(): Unchecked | undefined {
+    const { operations } = this.#course;
+    for (const [hidden, accepted] of [...this.#hidden].sort(([a], [b]) => a.count - b.count)) {
+      const end = this.#endOf(hidden);
+      if (end !== undefined && !this.#isSeen.get(end)) return { crash: `any ${end}`, accepted };
+      const other = this.#neighboursOf(hidden).find((each) => !this.#isSeen.get(this.#keyOf(each) as string));
+      if (other !== undefined)
+        return { crash: crashText(this.#course, { ...other, phase: other.span, operations }), accepted };
+    }
+    return this.#hidingAll ? { crash: 'any crash', accepted: this.#hidingAll } : undefined;
+  }
+
+  #keyOf(state: ListedState): string | undefined {
+    const isPlainKill = state.loses === 'nothing' && !isOnDocker(state);
+    return isPlainKill ? `kill ${state.count}` : this.#endOf(state);
+  }
+
+  #endOf(state: ListedState): string | undefined {
+    const { title, to } = phaseOf(this.#course, { phase: state.span });
+    if (state.count < to) return undefined;
+    if (isOnDocker(state)) return `restart on Docker at the end of ${title}`;
+    return state.loses === 'nothing' ? undefined : `power cut at the end of ${title}`;
+  }
+
+  /** One of each kind. Where one file that a power cut empties hides the others, each of those is thus lost alone. */
+  #othersAtEnd(hidden: ListedState, untried: readonly ListedState[]): ListedState[] {
+    const end = this.#endOf(hidden);
+    if (end === undefined || hidden.victim !== undefined) return [];
+    const alike = untried.filter((each) => this.#endOf(each) === end && (each.victim ? each.loses === 'data' : true));
+    return [...Map.groupBy(alike, ({ kind }) => kind).values()]
+      .flatMap((states) => states.slice(0, 1))
+      .slice(0, substitutesMax);
+  }
+
+  /** For a kill: those at the service's nearest changes of another file, before and after it. */
+  #neighboursOf(hidden: ListedState): ListedState[] {
+    const own = this.#changeAt(hidden.count);
+    if (own === undefined || hidden.loses !== 'nothing' || isOnDocker(hidden)) return [];
+    const { from, to } = phaseOf(this.#course, { phase: hidden.span });
+    const paths = new Set([own.path, own.to ?? own.path]);
+    return [-1, 1].flatMap((step) => {
+      for (let count = hidden.count + step; count > from && count <= to; count += step) {
+        const change = this.#changeAt(count);
+        if (change?.pod.uid === own.pod.uid && !paths.has(change.to ?? change.path)) return { ...hidden, count };
+      }
+      return [];
+    });
+  }
+
+  #changeAt(count: number): FileChange | undefined {
+    const operation = this.#course.operations[count - 1];
+    return operation === undefined || isLayer(operation.volume) ? undefined : changeOf(operation);
+  }
 }

@@ -253,7 +253,7 @@ export class CrashSearch implements RunSource {
     const reached = Math.min(this.#reached, needed);
     const unrecorded = course.subject.phases[course.phases.length]?.title;
     if (unrecorded !== undefined) return { level, needed, reached, unrecorded };
-    const [unchecked] = reached === needed && this.#tally.groups.length === 0 ? hidden.unchecked() : [];
+    const unchecked = reached === needed && this.#tally.groups.length === 0 ? hidden.unchecked() : undefined;
     if (unchecked !== undefined) return { level, needed, reached, unchecked };
     if (reached === needed || needed > states.length) return { level, needed, reached };
     const flag = count >= this.#setup.triesMax ? '--runs' : this.#budgetFlag();
@@ -269,11 +269,12 @@ export class CrashSearch implements RunSource {
     const { phases, subject } = trials.course;
     this.#wanted = plan.wanted;
     this.#needed = plan.wanted <= plan.states.length && phases.length === subject.phases.length ? plan.wanted : 0;
-    const queue = plan.states.map((listed, index): Queued => {
+    const taskOf = (listed: ListedState, index: number): Queued => {
       const { span: phase, count, loses, victim, restart } = listed;
       const mayBeBrief = index % statesPerWatch > 0 && this.#level() !== 'all';
       return { listed, crash: { phase, operations, count, loses, victim, restart }, mayBeBrief };
-    });
+    };
+    const queue = plan.states.map(taskOf);
     const briefs = new Map<Crash, Damage | undefined>();
     let triesAtLastSecond = 0;
     await this.#work(queue, trials, examination, async (task, position) => {
@@ -281,9 +282,8 @@ export class CrashSearch implements RunSource {
       if (listed === undefined) return this.#crashAgain(task, trials);
       const tried = await this.#cover(task, listed, trials);
       if (tried === undefined) return;
-      if (tried.damage === undefined || !hidesData(tried.damage)) hidden.noteChecked(listed);
-      else if (!tried.isBroken && this.#reached <= plan.wanted) hidden.noteHidden(listed);
-      if (this.#reached === plan.wanted) this.#addSubstitutes(queue, position, hidden);
+      hidden.note(listed, tried.damage, this.#reached <= plan.wanted);
+      if (this.#reached === plan.wanted) this.#addSubstitutes(queue, position, hidden, taskOf);
       if (tried.trial?.isBrief) briefs.set(crash, tried.damage);
       this.#learn(trials, tried);
       if (tried.trial !== undefined && tried.damage === undefined && !isOnDocker(crash))
@@ -304,14 +304,21 @@ export class CrashSearch implements RunSource {
     );
   }
 
-  /** Moves them up behind this position. A pass needs them too. */
-  #addSubstitutes(queue: Queued[], position: number, hidden: HiddenData): void {
+  /** They come right after this position, and a pass needs them too. */
+  #addSubstitutes(
+    queue: Queued[],
+    position: number,
+    hidden: HiddenData,
+    taskOf: (listed: ListedState, index: number) => Queued,
+  ): void {
     if (this.#needed === 0 || this.#tally.groups.length + this.#unexplained.length > 0) return;
-    const later = queue.slice(position + 1);
-    const substitutes = hidden.substitutesAmong(later.flatMap(({ listed }) => listed ?? []));
-    const isSubstitute = ({ listed }: Queued): boolean => listed !== undefined && substitutes.has(listed);
-    const sorted = [...later.filter(isSubstitute), ...later.filter((task) => !isSubstitute(task))];
-    for (const [index, task] of sorted.entries()) queue[position + 1 + index] = task;
+    const later = queue.splice(position + 1);
+    const listedTasks = new Map(
+      later.flatMap((task) => (task.listed === undefined ? [] : [[task.listed, task] as const])),
+    );
+    const substitutes = hidden.substitutes([...listedTasks.keys()]);
+    for (const state of substitutes) queue.push(listedTasks.get(state) ?? taskOf(state, 0));
+    for (const task of later) if (task.listed === undefined || !substitutes.has(task.listed)) queue.push(task);
     this.#wanted += substitutes.size;
     this.#needed = this.#wanted;
   }

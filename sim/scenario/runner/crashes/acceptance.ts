@@ -1,7 +1,6 @@
-// Which damage a user has accepted. An accepted text stands for one known finding, and must not excuse any other.
+// Which damage a user has accepted. A text excuses only an open failure, and never lost or wrong data.
 
 import type { Operation } from '../../../programs/crashes/operations.ts';
-import { insteadOfWords } from './answers.ts';
 import type { Course, PlayedPhase } from './course.ts';
 import { hostVolume } from './mounts.ts';
 import type { Crash, Damage } from './trial.ts';
@@ -11,43 +10,49 @@ export const wholeFirstStart = 'first start';
 
 /** The text by which the user has accepted this damage. */
 export function acceptanceOf({ subject }: Course, damage: Damage): string | undefined {
+  const { said, logged, isCuredByNewVolumes: isCured } = damage;
+  // A program may have got over an earlier error.
+  const lines = logged === undefined || logged.isEarlier ? [said] : [said, `${logged.service}: ${logged.line}`];
   return subject.accepted.find((text) =>
-    text === wholeFirstStart ? damage.isCuredByNewVolumes : describes(text, damage),
+    text === wholeFirstStart ? isCured : isRefusal(damage) && lines.some((line) => line.includes(text)),
   );
 }
 
-/** An error's words may also be what a look shows of lost data, or what it expects, so that takes both sides. */
-function describes(text: string, damage: Damage): boolean {
-  const { said, logged } = damage;
-  if (!isRefusal(damage)) return text.trim().includes(insteadOfWords) && said.includes(text);
-  if (said.includes(text)) return true;
-  // A program may have recovered from an earlier error.
-  return logged !== undefined && !logged.isEarlier && `${logged.service}: ${logged.line}`.includes(text);
-}
-
 /** Whether the application fails openly. Otherwise it has lost data, or shows wrong data. */
-export const isRefusal = ({ symptom, isSilent }: Damage): boolean =>
-  symptom === 'does not start' || symptom === 'does not answer' || (symptom === 'cannot write' && isSilent !== true);
+export const isRefusal = ({ symptom, followsWrite }: Damage): boolean =>
+  symptom === 'does not start' || symptom === 'does not answer' || (symptom === 'cannot write' && !followsWrite);
 
 /** Whether it has kept the look from showing any data. */
-export const hidesData = ({ symptom, wasHidden }: Damage): boolean =>
-  (symptom === 'does not start' && wasHidden !== true) || symptom === 'does not answer';
+export const hidesData = ({ symptom, followsWrite }: Damage): boolean =>
+  (symptom === 'does not start' && !followsWrite) || symptom === 'does not answer';
 
-/** Whether the damage shows before any step has succeeded, and leaves the files that the project came with alone. */
-export function isCuredByNewVolumes({ operations, phases }: Course, crash: Crash, damage: Damage): boolean {
-  if (crash.phase > 0 || damage.wasHidden || damage.isSilent) return false;
-  const { from, to } = phases[0] as PlayedPhase;
-  const count = crash.earlier === undefined ? crash.count : to;
-  return !changesBoundFiles(operations.slice(0, from), operations.slice(from, count));
+/** Whether no data is at stake: no step has succeeded yet, and the bind mounts still have what they came with. */
+export function isCuredByNewVolumes(
+  { operations, phases }: Course,
+  crash: Crash,
+  recovery: readonly Operation[],
+  damage: Damage,
+): boolean {
+  if (crash.phase > 0 || damage.followsWrite) return false;
+  const { from } = phases[0] as PlayedPhase;
+  const filling = operations.slice(0, from).filter(({ volume }) => volume === hostVolume);
+  if (!isRefusal(damage)) return !filling.some((each) => each.kind === 'inode' && each.data !== undefined);
+  const first = operations.slice(from, (crash.earlier ?? crash).count);
+  const second = crash.earlier === undefined ? [] : crash.operations.slice(0, crash.count);
+  return ![...first, ...second, ...recovery].some(overwritesAnyOf(filling));
 }
 
-function changesBoundFiles(filling: readonly Operation[], later: readonly Operation[]): boolean {
-  const bound = filling.flatMap((each) => (each.kind === 'stored' && each.volume === hostVolume ? [each.name] : []));
-  const inodes = new Set(bound.map(([, , inode]) => inode));
-  const names = new Set(bound.map(([folder, name]) => `${folder}/${name}`));
-  return later.some((each) => {
-    if (each.volume !== hostVolume) return false;
-    if (each.kind === 'data') return inodes.has(each.inode);
-    return each.kind === 'names' && each.names.some(([folder, name]) => names.has(`${folder}/${name}`));
-  });
+/** An append, as to a log, takes nothing away. */
+function overwritesAnyOf(filling: readonly Operation[]): (operation: Operation) => boolean {
+  const sizes = new Map<number, number>();
+  const names = new Set<string>();
+  for (const each of filling) {
+    if (each.kind === 'inode' && each.data !== undefined) sizes.set(each.inode, each.data.length);
+    if (each.kind === 'stored') names.add(`${each.name[0]}/${each.name[1]}`);
+  }
+  return (operation) => {
+    if (operation.volume !== hostVolume) return false;
+    if (operation.kind === 'data') return operation.offset < (sizes.get(operation.inode) ?? 0);
+    return operation.kind === 'names' && operation.names.some(([folder, name]) => names.has(`${folder}/${name}`));
+  };
 }

@@ -44,6 +44,8 @@ export interface Outcome {
   readonly text: string;
   /** The text is only the beginning. */
   readonly isCut?: boolean;
+  /** Of several looks, what each has shown. */
+  readonly parts?: readonly Outcome[] | undefined;
 }
 
 /** Throws `BadInput` if it is written wrongly. */

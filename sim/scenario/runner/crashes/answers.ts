@@ -9,16 +9,30 @@ export interface Answer extends Outcome {
   readonly words: readonly (string | null)[];
   /** If even the number of words varies: anything may stand between `words` and these. */
   readonly lastWords?: readonly string[];
+  readonly parts?: readonly Answer[] | undefined;
 }
 
 /** A date, an address, a UUID or a negative number is one word. */
 export const wordsIn = (text: string): string[] =>
   text.match(/(?:-(?=\d))?[^\s!-/:-@[-^`{-~]+(?:[-+./:]+[^\s!-/:-@[-^`{-~]+)*/g) ?? [];
 
-export const answerOf = (outcome: Outcome): Answer => ({ ...outcome, words: wordsIn(outcome.text) });
+export const answerOf = (outcome: Outcome): Answer => ({
+  ...outcome,
+  words: wordsIn(outcome.text),
+  parts: outcome.parts?.map(answerOf),
+});
+
+/** What each look has shown. */
+export const partsOf = <T extends Outcome & { readonly parts?: readonly T[] | undefined }>(whole: T): readonly T[] =>
+  whole.parts ?? [whole];
 
 /** The answer, widened so that it fits this outcome too. */
 export function allowing(answer: Answer, other: Outcome): Answer {
+  const parts = answer.parts?.map((part, index) => allowing(part, other.parts?.[index] ?? part));
+  return { ...widened(answer, other), parts };
+}
+
+function widened(answer: Answer, other: Outcome): Answer {
   if (fits(answer, other)) return answer;
   const { words, lastWords } = answer;
   const seen = wordsIn(other.text);
@@ -53,6 +67,19 @@ export function lacksCommonWords(before: Answer, after: Answer, outcome: Outcome
   return countsOf(knownWords(before))
     .entries()
     .some(([word, count]) => Math.min(count, inAfter.get(word) ?? 0) > (inSeen.get(word) ?? 0));
+}
+
+/**
+ * Whether a look shows less than it should after a write, and lacks something that was there before. Other words in
+ * its place are no loss, since a crash may use up a serial number, and a worker may finish a job.
+ */
+export function hasShrunk(before: Answer, after: Answer, outcome: Outcome): boolean {
+  return partsOf(before).some((older, index) => {
+    const [newer, seen] = [partsOf(after)[index], partsOf(outcome)[index]];
+    if (!older.isOk || !newer?.isOk || seen === undefined) return false;
+    const isShorter = !seen.isOk || wordsIn(seen.text).length < wordsIn(newer.text).length;
+    return isShorter && lacksCommonWords(older, newer, seen);
+  });
 }
 
 /** Whether a step replaces some words, and the outcome has neither the old ones, nor the new, nor others in their place. */
@@ -100,10 +127,8 @@ function countsOf(words: readonly string[]): Map<string, number> {
   return counts;
 }
 
-export const insteadOfWords = ' instead of ';
-
 export const insteadOf = (seen: Outcome, expected: Outcome): string =>
-  quoted(seen, expected) + insteadOfWords + quoted(expected, seen);
+  `${quoted(seen, expected)} instead of ${quoted(expected, seen)}`;
 
 const quotedCharactersMax = 200;
 

@@ -15,6 +15,7 @@ import type { Outcome } from './actions.ts';
 import { allowing, answerOf, fits, hasSameShape, quoted, storedIds } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { withCleanRun, withComplaint } from './clean-run.ts';
+import { wordingOf } from './complaints.ts';
 import type { HostObserver } from './host.ts';
 import { crashLimits } from './limits.ts';
 import type { PlannedPod, Project } from './project.ts';
@@ -41,6 +42,8 @@ export interface Course {
   readonly loops: readonly Loop[];
   /** The last step succeeds if it is taken again after the last phase. */
   readonly canRepeatLastStep: boolean;
+  /** What the looks show then. */
+  readonly afterRepeat?: Answer | undefined;
   /** By phase, what a step says when it is taken again in a container that still has its scratch files. */
   readonly scratchFailures: ReadonlyMap<number, Outcome>;
   /** How much it takes to watch a recovery. It is useless if the services or their data don't last without a crash. */
@@ -238,9 +241,10 @@ async function withControl(
     // An upgrade may have renamed or dropped its service.
     const canRepeatLastStep =
       last !== undefined && hasTarget(session.host.project, last) && (await session.step(last)).isOk;
+    const afterRepeat = canRepeatLastStep ? answerOf(await session.look()) : undefined;
     const restarted = [...recorded.restarted, ...session.restarted()];
     const scratchFailures = await findScratchFailures(session, recorded, habits);
-    const learned = { habits, restarted, reads, scratchFailures, loops: pollingLoops.known() };
+    const learned = { habits, restarted, reads, scratchFailures, afterRepeat, loops: pollingLoops.known() };
     return { ...recorded, ...learned, phases: agreed, canRepeatLastStep, watching, warnings: [...warnings] };
   });
 }
@@ -407,7 +411,9 @@ async function settle(session: Session, { kind, title }: Phase): Promise<void> {
 function requireUp(trouble: Trouble | undefined, what: string): void {
   if (trouble === undefined) return;
   const said = trouble.line === '' ? '' : `. It said: ${trouble.line}`;
-  throw new BadInput(`${what} fails without any crash: ${trouble.service} ${trouble.what}${said}`);
+  const isOther = trouble.firstLine !== '' && wordingOf(trouble.firstLine) !== wordingOf(trouble.line);
+  const first = isOther ? `\nAt its first start, it said: ${trouble.firstLine}` : '';
+  throw new BadInput(`${what} fails without any crash: ${trouble.service} ${trouble.what}${said}${first}`);
 }
 
 const lastPart = (text: string): string => text.split('\n').slice(-10).join('\n').slice(-2_000);

@@ -31,6 +31,8 @@ export interface Trouble {
   readonly what: string;
   /** The line of its output that most likely says why. */
   readonly line: string;
+  /** Likewise of its first start, which later ones may only suffer from. */
+  readonly firstLine: string;
 }
 
 interface Slot {
@@ -40,7 +42,8 @@ interface Slot {
   program?: RunningProgram | undefined;
   /** When it last started, or while it waits, when it may start. */
   sinceMs: number;
-  startedMs: number;
+  /** When the last start began that has failed or hung. */
+  failedStartMs: number;
   /** Since when it is awaited: its start, or the last time that it was up. */
   dueSinceMs: number;
   failures: number;
@@ -91,7 +94,7 @@ export class Services {
       const fresh = { state: 'waiting', sinceMs: 0, failures: 0, hasPassedCheck: false, nextCheckMs: 0 } as const;
       this.#slots.set(
         planned,
-        planned.containers.map((own) => ({ ...fresh, planned, own, startedMs: 0, dueSinceMs: 0, complaint: '' })),
+        planned.containers.map((own) => ({ ...fresh, planned, own, failedStartMs: 0, dueSinceMs: 0, complaint: '' })),
       );
     }
   }
@@ -247,7 +250,6 @@ export class Services {
   #start(slot: Slot): void {
     const nowMs = this.#host.nowMs();
     Object.assign(slot, { state: 'running', sinceMs: nowMs, hasPassedCheck: false, nextCheckMs: nowMs + firstCheckMs });
-    slot.startedMs = nowMs;
     slot.dueSinceMs = nowMs;
     slot.complaint = 'no answer';
     slot.program = this.#host.start(slot.planned, slot.own, (code) => this.#onExit(slot, code));
@@ -288,6 +290,7 @@ export class Services {
   }
 
   #onHang(slot: Slot, patienceMs: number): void {
+    slot.failedStartMs = slot.sinceMs;
     const port = this.#closedPort(slot);
     const after = `after ${Math.round(patienceMs / 1000)} s`;
     if (this.#mustEnd(slot)) slot.complaint = `has not ended ${after}`;
@@ -320,6 +323,7 @@ export class Services {
   #retry(slot: Slot, exitCode: number): void {
     const nowMs = this.#host.nowMs();
     slot.failures += 1;
+    slot.failedStartMs = slot.sinceMs;
     slot.firstFailureMs ??= nowMs;
     const pauseMs = restartPauseMs(slot.planned, slot.own, { exitCode, count: slot.failures });
     const isOtherStarting = this.#all().some((other) => other !== slot && this.#isStarting(other));
@@ -350,9 +354,9 @@ export class Services {
     const lines = this.#host.lines.filter((line) => line.pod.uid === pod.uid && line.container === name);
     const what = failing.length === 0 ? 'does not stay up' : slot.complaint;
     // It may have got over the error of an earlier start.
-    const ofLastStart = lines.filter(({ atMs }) => atMs >= slot.startedMs).map(({ text }) => text);
-    const line = errorIn(ofLastStart) ?? mostTelling(lines.map(({ text }) => text));
-    return { service: slot.planned.service, what, line };
+    const texts = lines.filter(({ atMs }) => atMs >= slot.failedStartMs).map(({ text }) => text);
+    const firstTexts = lines.filter(({ atMs }) => atMs <= (slot.firstFailureMs ?? 0)).map(({ text }) => text);
+    return { service: slot.planned.service, what, line: mostTelling(texts), firstLine: errorIn(firstTexts) ?? '' };
   }
 }
 

@@ -132,6 +132,7 @@ export class Session {
     return {
       isOk: outcomes.every(({ isOk }) => isOk),
       text: outcomes.map(({ text }) => text).join('\n'),
+      ...(outcomes.length > 1 && { parts: outcomes }),
       ...(outcomes.some(({ isCut }) => isCut) && { isCut: true }),
     };
   }

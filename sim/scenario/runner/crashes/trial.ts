@@ -10,7 +10,7 @@ import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { acceptanceOf, isCuredByNewVolumes } from './acceptance.ts';
 import type { Outcome } from './actions.ts';
-import { answerOf, fits, insteadOf, lacksCommonWords, lacksOldAndNew, quoted } from './answers.ts';
+import { answerOf, fits, hasShrunk, insteadOf, lacksCommonWords, lacksOldAndNew, partsOf, quoted } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { lookUntil, showsLater } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
@@ -68,8 +68,8 @@ export interface Damage {
   readonly logged?: Complaint;
   /** It showed only after a further, clean restart. */
   readonly wasHidden?: boolean;
-  /** A step has succeeded, and so has the look, which doesn't show it. */
-  readonly isSilent?: boolean;
+  /** It showed only after a step had succeeded on the recovered application. */
+  readonly followsWrite?: boolean;
   readonly isCuredByNewVolumes?: boolean;
 }
 
@@ -189,7 +189,7 @@ export function tryState(
     const restarted = services.restarted();
     const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
     const logged = found && found.symptom !== 'does not start' && (found.logged ?? session.complaint(course.lines));
-    const isCured = found !== undefined && isCuredByNewVolumes(course, remains.crash, found);
+    const isCured = found !== undefined && isCuredByNewVolumes(course, remains.crash, recovery, found);
     const damage = found && { ...found, ...(logged && { logged }), isCuredByNewVolumes: isCured };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
@@ -238,31 +238,58 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
   if (trouble !== undefined) return notStarted(trouble);
   if (hasOtherIds(course, state, seen)) return olderDataDamage(insteadOf(seen, phase.answer));
   const shown = await phaseShown(course, state, seen, session.observer);
-  // Where the look also fails before the step, only the step itself can tell whether the program is stuck.
-  const failsAnyway = !seen.isOk && !(before ?? phase.answer).isOk;
-  if (shown !== undefined || failsAnyway) {
-    const reached = shown ?? (before === undefined ? state.phase : state.phase - 1);
-    const isLost = reached < state.phase && !mayBeUndone && (shown !== undefined || phase.answer.isOk);
-    return judgeAfter(course, remains, session, reached, seen, isLost ? lostStepDamage(phase, seen) : undefined);
+  if (shown !== undefined) {
+    const lostStep = shown === state.phase || mayBeUndone ? undefined : lostStepDamage(phase, seen);
+    return judgeWorking(course, remains, session, shown, seen, lostStep);
   }
+  if (!seen.isOk && !(before ?? phase.answer).isOk) return judgeWithoutAnswer(course, remains, session, seen);
   return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
 }
 
-/** Damage that the user has accepted must not hide a finding. */
-async function judgeAfter(
+/** Where a look also fails before the step, only the other looks and the step itself can tell what the crash has done. */
+async function judgeWithoutAnswer(
+  course: Course,
+  remains: Remains,
+  session: Session,
+  seen: Outcome,
+): Promise<Damage | undefined> {
+  const { crash: state } = remains;
+  const phase = phaseOf(course, state);
+  const ofOthers = partsOf(seen).flatMap((part, index) => damageInLook(course, state, part, index) ?? []);
+  const grave = ofOthers.find(({ symptom }) => symptom === 'loses older data' || symptom === 'does not answer');
+  if (grave !== undefined) return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? grave;
+  if (phase.kind !== 'step') return judgeWorking(course, remains, session, state.phase, seen, undefined);
+  const isLost = phase.answer.isOk && isAnswered(course, state);
+  const logged = session.complaint(course.lines);
+  const refusal = { ...failedLookDamage(seen), ...(logged && { logged }) };
+  if (isLost && !isFinding(course, refusal)) return refusal;
+  const ofStep = isLost ? lostStepDamage(phase, seen) : ofOthers[0];
+  return judgeWorking(course, remains, session, state.phase - 1, seen, ofStep);
+}
+
+/** Of one look among several, if that works both before and after the phase. */
+function damageInLook(course: Course, state: Crash, seen: Outcome, index: number): Damage | undefined {
+  const phases = course.phases.map((phase) => ({ ...phase, answer: partsOf(phase.answer)[index] ?? phase.answer }));
+  const answers = phases.slice(Math.max(0, state.phase - 1), state.phase + 1).map(({ answer }) => answer);
+  if (answers.some((answer) => !answer.isOk || fits(answer, seen))) return undefined;
+  return wrongAnswerDamage({ ...course, phases }, state, seen);
+}
+
+/** Has the application take a write. Where the step has suffered too, it reports whichever of the two is a finding. */
+async function judgeWorking(
   course: Course,
   { crash: state, mayHideDamage }: Remains,
   session: Session,
   reached: number,
   seen: Outcome,
-  lostStep: Damage | undefined,
+  ofStep: Damage | undefined,
 ): Promise<Damage | undefined> {
   // A replay suspects every state, and must still end where the search did.
-  const isFound = lostStep !== undefined && isFinding(course, lostStep);
+  const isFound = ofStep !== undefined && isFinding(course, ofStep);
   const checksNextStart = mayHideDamage || (state.isSuspect === true && !isFound);
   const later = await judgeWrite(course, state, session, reached, seen, checksNextStart);
-  if (later === undefined) return lostStep;
-  return isFound && !isFinding(course, later) ? lostStep : later;
+  if (later === undefined) return ofStep;
+  return isFound && !isFinding(course, later) ? ofStep : later;
 }
 
 /** The interrupted phase, or the one before an interrupted step, if the look shows what that leaves without a crash. */
@@ -278,6 +305,12 @@ async function phaseShown(
   for (const phase of candidates) if (await showsLater(course, phase, seen, observer)) return phase;
   return undefined;
 }
+
+const failedLookDamage = (seen: Outcome): Damage => ({
+  symptom: 'does not answer',
+  text: 'the look fails',
+  said: quoted(seen),
+});
 
 const olderDataDamage = (said: string): Damage => ({ symptom: 'loses older data', text: 'older data is lost', said });
 
@@ -339,15 +372,16 @@ function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage 
   const earlier = course.phases.slice(0, state.phase);
   const before = earlier.at(-1)?.answer;
   const said = insteadOf(seen, answer);
+  const isInStep = kind === 'step' && !isAnswered(course, state);
+  const older = olderDataDamage(isInStep ? insteadOf(seen, before ?? answer) : said);
   const wentBack = kind !== 'upgrade' && earlier.some((each) => fits(each.answer, seen));
-  if (wentBack) return olderDataDamage(said);
-  if (!seen.isOk && answer.isOk) return { symptom: 'does not answer', text: 'the look fails', said: quoted(seen) };
-  if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen)) return olderDataDamage(said);
+  if (wentBack) return older;
+  if (!seen.isOk && answer.isOk) return failedLookDamage(seen);
+  if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen)) return older;
   // A start has been made again to its end, so what is wrong now stays wrong.
   if (kind !== 'step') return { symptom: 'wrong data', text: `${title} leaves wrong data`, said };
-  if (destroysEarlierStep(earlier, answer, seen)) return olderDataDamage(said);
-  if (isAnswered(course, state))
-    return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
+  if (destroysEarlierStep(earlier, answer, seen)) return older;
+  if (!isInStep) return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
   return { symptom: 'half-done step', text: `${title} is left half done`, said };
 }
 
@@ -373,14 +407,15 @@ async function judgeWrite(
   if (target === undefined) return undefined;
   const expected = course.phases.indexOf(target) > reached ? target.answer : undefined;
   const { answer } = phaseOf(course, { phase: reached });
-  const before = fits(answer, seen) ? { ...answer, ...seen } : answerOf(seen);
+  const before = fits(answer, seen) ? { ...answer, text: seen.text } : answerOf(seen);
   let result = await takeSteps(course, session, steps, before, expected);
   let logged: Complaint | undefined;
   if (!result.hasWritten) {
     await session.host.sleep(writePauseMs);
     logged = session.complaint(course.lines);
     const trouble = session.services.isDown() ? await session.services.comeUp() : undefined;
-    if (trouble !== undefined) return notStarted(trouble, ` after ${target.title}`);
+    if (trouble !== undefined)
+      return { ...notStarted(trouble, ` after ${target.title}`), followsWrite: result.hasReturned };
     // The next step may need the interrupted one, whose loss no look need show.
     const interrupted = phaseOf(course, state);
     const again = interrupted.kind === 'step' ? [...new Set([interrupted, ...steps])] : steps;
@@ -392,13 +427,41 @@ async function judgeWrite(
   }
   if (!result.hasWritten) {
     if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
-    logged ??= session.complaint(course.lines);
-    const what = result.hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
-    const { said, isSilent } = result;
-    return { symptom: 'cannot write', text: `${target.title} ${what}`, said, isSilent, ...(logged && { logged }) };
+    return unwrittenDamage(target, result, logged ?? session.complaint(course.lines));
   }
-  const hidden = result.isAsExpected && checksNextStart ? await judgeNextStart(course, session, target) : undefined;
-  return hidden && { ...hidden, wasHidden: true };
+  if (!result.isAsExpected) return lossByWrite(course, session, target, before, expected ?? course.afterRepeat);
+  const hidden = checksNextStart ? await judgeNextStart(course, session, target) : undefined;
+  return hidden && { ...hidden, wasHidden: true, followsWrite: true };
+}
+
+function unwrittenDamage(
+  { title }: PlayedPhase,
+  { hasReturned, said }: Written,
+  logged: Complaint | undefined,
+): Damage {
+  const what = hasReturned ? "succeeds afterwards, but the look doesn't show it" : 'fails afterwards';
+  return {
+    symptom: 'cannot write',
+    text: `${title} ${what}`,
+    said,
+    followsWrite: hasReturned,
+    ...(logged && { logged }),
+  };
+}
+
+/** A torn index or length may do its harm only at the next write. */
+async function lossByWrite(
+  course: Course,
+  session: Session,
+  { title }: PlayedPhase,
+  before: Answer,
+  expected: Answer | undefined,
+): Promise<Damage | undefined> {
+  if (expected === undefined || !session.hasLooks || course.watching === 'useless') return undefined;
+  const seen = await lookUntil(session, (each) => !hasShrunk(before, expected, each));
+  if (!hasShrunk(before, expected, seen)) return undefined;
+  const text = `${title} works afterwards, but destroys older data`;
+  return { symptom: 'loses older data', text, said: insteadOf(seen, expected), followsWrite: true };
 }
 
 /** The steps up to the first that the look can show. After the last step, that one is taken again if it can be. */
@@ -415,8 +478,6 @@ interface Written {
   readonly hasReturned: boolean;
   readonly hasWritten: boolean;
   readonly isAsExpected: boolean;
-  /** Neither the step nor the look has failed. */
-  readonly isSilent: boolean;
   readonly said: string;
   /** The steps that have failed on their own scratch files. */
   readonly metScratch: readonly PlayedPhase[];
@@ -443,17 +504,15 @@ async function takeSteps(
       hasReturned,
       hasWritten: hasReturned,
       isAsExpected: false,
-      isSilent: false,
+
       said: quoted(last),
       metScratch,
     };
   const seen = await lookUntil(session, (each) => fits(expected, each));
   const isAsExpected = fits(expected, seen);
   const hasChanged = last.isOk && seen.isOk && !fits(before, seen);
-  const shown = seen.isOk ? insteadOf(seen, expected) : quoted(seen);
-  const said = last.isOk ? shown : quoted(last);
-  const isSilent = last.isOk && seen.isOk;
-  return { hasReturned, hasWritten: isAsExpected || hasChanged, isAsExpected, isSilent, said, metScratch };
+  const said = last.isOk ? insteadOf(seen, expected) : quoted(last);
+  return { hasReturned, hasWritten: isAsExpected || hasChanged, isAsExpected, said, metScratch };
 }
 
 async function judgeNextStart(course: Course, session: Session, step: PlayedPhase): Promise<Damage | undefined> {
