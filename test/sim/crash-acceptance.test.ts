@@ -128,6 +128,9 @@ onLinux('accepting the first start excuses no damage to the data that a bind mou
   const wipe = 'if [ -e one ] && [ ! -e two ]; then : >notes; save two 1; fi';
   for (const start of [`${wipe}; ${halfSetUp}`, `${wipe}; [ -s notes ]; ${halfSetUp}`])
     assert.not((await damageAfterKill(projectOf(start), 0, '/data/one')).isAcceptedBy('first start'));
+  const unseeded = projectOf(halfSetUp);
+  unseeded.crashStates.looks = ['web: echo /data/*'];
+  assert.ok((await damageAfterKill(unseeded, 0, '/data/one')).isAcceptedBy('first start'));
   const migrate = '[ -e done ] || { old=$(cat notes); echo $old >notes; sync notes; save done 1; }';
   const scenario = projectOf(`echo start >>log; ${halfSetUp}; [ -e two ]; [ -s notes ]; ${migrate}`);
   assert.not((await damageAfterKill(scenario, 0, '/data/notes')).isAcceptedBy('first start'));
@@ -153,10 +156,10 @@ onLinux('an accepted failure of the look is not taken for a lost step', async ()
 });
 
 onLinux('a search whose accepted finding hides every restart on Docker does not pass', async () => {
-  const web = service(`[ ! -e /pid ] || { echo error: already running; exit 1; }; : >/pid; sync; save a 1; ${serve()}`);
+  const web = service(`[ ! -e /pid ] || { echo error: already running; exit 1; }; : >/pid; save a 1; ${serve()}`);
   const { verdict, coverage } = await search(project({ web }, { accept: ['already running'] }), untilVerdict);
   assert.is(verdict.exitCode, 2);
-  assert.match(coverage.unchecked.crash, 'restart on Docker');
+  assert.match(coverage.unchecked.crash, 'kill on Docker');
 });
 
 onLinux('an error that a service has got over excuses no later failure', async () => {
@@ -181,7 +184,7 @@ onLinux('a search whose accepted finding hides the kills at another file does no
   const start = '[ ! -e lock ] || { echo it is locked; exit 1; }; [ -e notes ] || save notes tea';
   const { findings, verdict, coverage } = await search(app(start, usage), untilVerdict);
   assert.equal([findings, verdict.exitCode], [[], 2]);
-  assert.match(coverage.unchecked.crash, /a kill after the truncation of .data.notes.* in step 1/);
+  assert.match(coverage.unchecked.crash, /a kill after the creation of .data.lock, in step 1/);
 });
 
 onLinux('an accepted finding that hides only the kills at its own file passes', async () => {
@@ -189,6 +192,11 @@ onLinux('an accepted finding that hides only the kills at its own file passes', 
   const start = '[ ! -e lock ] || { echo it is locked; exit 1; }; [ -e log ] || save log 0';
   const { verdict, covered, coverage } = await search(app(start, { steps, accept: ['is locked'] }), untilVerdict);
   assert.equal([verdict.exitCode, covered], [0, coverage.needed]);
+});
+
+onLinux('two files that are each empty for a moment can be accepted', async () => {
+  const start = `${rewrites('a')}; sync a; ${rewrites('b')}; sync b`;
+  assert.is((await search(app(start, { accept: ['is empty'] }), untilVerdict)).verdict.exitCode, 0);
 });
 
 onLinux('an accepted file that a power cut empties does not hide another that it empties too', async () => {

@@ -183,10 +183,29 @@ onLinux('a write that destroys older data after a recovery is a finding', async 
 });
 
 onLinux('a look that fails before a step does not blind the others', async () => {
-  const steps = [`app: ${functions}; old=$(cat users); echo $old >users; sync users; save orders milk`];
   const looks = ['app: cat /data/users', 'app: cat /data/orders'];
-  const found = await search(app('[ -e users ] || save users ann', { steps, looks }), { triesMax: 20 });
-  assert.equal(brief(found), ['loses older data, kill, /data/users']);
+  async function findingsOf(start, step, required = []) {
+    const usage = { steps: [`app: ${functions}; ${step}`], looks, require: required };
+    return (await search(app(start, usage), { triesMax: 20 })).findings.map(({ symptom }) => symptom);
+  }
+  const seed = '[ -e users ] || save users "ann bob"';
+  const rewrite = 'old=$(cat users); echo $old >users; sync users';
+  assert.equal(await findingsOf(seed, `${rewrite}; save orders milk`), ['loses older data']);
+  assert.equal(await findingsOf(seed, `save orders milk; ${rewrite}`), ['loses older data']);
+  assert.equal(await findingsOf('[ -e users ] || { echo ann >users; sync; }', 'save orders milk'), ['wrong data']);
+  const take = 'set -- $(cat users); shift; save users "$*"; save orders milk';
+  assert.equal(await findingsOf(seed, take), []);
+  assert.equal(await findingsOf(seed, take, ['atomicity']), ['half-done step']);
+});
+
+onLinux("an upgrade may rename a label, but not lose a step's number", async () => {
+  async function obstacleOf(stored, migrated) {
+    const upgrade = project({ web: service(`save a '${migrated}'; ${serve()}`) }).compose;
+    const usage = { steps: [`web: ${functions}; save a '${stored}'`], looks: ['web: cat /data/a'], upgrade };
+    return (await search(project({ web: service(serve()) }, usage), { triesMax: 1 })).obstacle;
+  }
+  assert.is(await obstacleOf('title: milk, done: true', 'name: milk, done: 1'), undefined);
+  assert.match(await obstacleOf('a 4711', 'a'), 'which lacks "4711"');
 });
 
 onLinux("the minimum empties an image's file that the entrypoint rewrites", async () => {

@@ -19,7 +19,7 @@ export function requireVisibleData(course: Course): void {
   if (loss?.isGrave)
     throw new BadInput(
       `the upgrade seems to lose the steps' data without any crash: ${loss.text}; ` +
-        'check that both versions use the same volumes and paths, and that the look prints the data alike in both, without labels that change',
+        'check that both versions use the same volumes and paths, and that the look prints the data alike in both',
     );
 }
 
@@ -47,9 +47,12 @@ function lossInUpgrade({ phases }: Course): { isGrave: boolean; text: string } |
   const { lost, kept } = addedWords(first, before, after);
   const goesBack = !fits(before, after) && phases.slice(0, -2).some(({ answer }) => fits(answer, after));
   if (lost.length === 0 && !goesBack) return undefined;
-  // What is kept may be only the look's labels. A number or a short word may stand in a step by chance.
+  // What is kept may be only the look's labels. A migration may rename those, or change a number or a flag.
   const inSteps = new Set(phases.flatMap(({ action }) => wordsIn(action?.text ?? '')));
-  const written = lost.find((word) => inSteps.has(word) && /\p{L}{3}/u.test(word));
+  const isShorter = wordsIn(after.text).length < wordsIn(before.text).length;
+  const isLabel = (word: string): boolean => ['":', ':', '='].some((end) => before.text.includes(word + end));
+  const isText = (word: string): boolean => /\p{L}{3}/u.test(word) && !/^(true|false|null)$/.test(word);
+  const written = lost.find((word) => inSteps.has(word) && !isLabel(word) && (isShorter || isText(word)));
   const lack = written === undefined ? '' : `, which lacks "${written}"`;
   const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it${lack}`;
   return { isGrave: kept.length === 0 || written !== undefined || goesBack, text };

@@ -79,11 +79,12 @@ export class HiddenData {
   #endOf(state: ListedState): string | undefined {
     const { title, to } = phaseOf(this.#course, { phase: state.span });
     if (state.count < to) return undefined;
-    if (isOnDocker(state)) return `restart on Docker at the end of ${title}`;
+    // A power cut may take a stale pid file with it.
+    if (isOnDocker(state)) return state.loses === 'nothing' ? `kill on Docker at the end of ${title}` : undefined;
     return state.loses === 'nothing' ? undefined : `power cut at the end of ${title}`;
   }
 
-  /** One of each kind. Where one file that a power cut empties hides the others, each of those is thus lost alone. */
+  /** One of each kind. They include the losses of single files, which a loss of all unsynced data may have hidden. */
   #othersAtEnd(hidden: ListedState, untried: readonly ListedState[]): ListedState[] {
     const end = this.#endOf(hidden);
     if (end === undefined || hidden.victim !== undefined) return [];
@@ -93,16 +94,19 @@ export class HiddenData {
       .slice(0, substitutesMax);
   }
 
-  /** For a kill: those at the service's nearest changes of another file, before and after it. */
+  /** For a kill: those just before and after the service's run of changes to that file, if it changes others. */
   #neighboursOf(hidden: ListedState): ListedState[] {
     const own = this.#changeAt(hidden.count);
     if (own === undefined || hidden.loses !== 'nothing' || isOnDocker(hidden)) return [];
     const { from, to } = phaseOf(this.#course, { phase: hidden.span });
     const paths = new Set([own.path, own.to ?? own.path]);
     return [-1, 1].flatMap((step) => {
+      let lastOwn = hidden.count;
       for (let count = hidden.count + step; count > from && count <= to; count += step) {
         const change = this.#changeAt(count);
-        if (change?.pod.uid === own.pod.uid && !paths.has(change.to ?? change.path)) return { ...hidden, count };
+        if (change?.pod.uid !== own.pod.uid) continue;
+        if (!paths.has(change.to ?? change.path)) return { ...hidden, count: step > 0 ? lastOwn : count };
+        lastOwn = count;
       }
       return [];
     });

@@ -36,18 +36,18 @@ export function isCuredByNewVolumes(
   if (crash.phase > 0 || damage.followsWrite) return false;
   const { from } = phases[0] as PlayedPhase;
   const filling = operations.slice(0, from).filter(({ volume }) => volume === hostVolume);
-  if (!isRefusal(damage)) return !filling.some((each) => each.kind === 'inode' && each.data !== undefined);
   const first = operations.slice(from, (crash.earlier ?? crash).count);
   const second = crash.earlier === undefined ? [] : crash.operations.slice(0, crash.count);
-  return ![...first, ...second, ...recovery].some(overwritesAnyOf(filling));
+  return ![...first, ...second, ...recovery].some(changesAnyOf(filling, isRefusal(damage)));
 }
 
-/** An append, as to a log, takes nothing away. */
-function overwritesAnyOf(filling: readonly Operation[]): (operation: Operation) => boolean {
+/** An append, as to a log, takes nothing away, but it may be what makes the data wrong. */
+function changesAnyOf(filling: readonly Operation[], allowsAppends: boolean): (operation: Operation) => boolean {
   const sizes = new Map<number, number>();
   const names = new Set<string>();
   for (const each of filling) {
-    if (each.kind === 'inode' && each.data !== undefined) sizes.set(each.inode, each.data.length);
+    if (each.kind === 'inode' && each.data !== undefined)
+      sizes.set(each.inode, allowsAppends ? each.data.length : Infinity);
     if (each.kind === 'stored') names.add(`${each.name[0]}/${each.name[1]}`);
   }
   return (operation) => {

@@ -22,9 +22,14 @@ export const answerOf = (outcome: Outcome): Answer => ({
   parts: outcome.parts?.map(answerOf),
 });
 
-/** What each look has shown. */
+/** One for each look. */
 export const partsOf = <T extends Outcome & { readonly parts?: readonly T[] | undefined }>(whole: T): readonly T[] =>
   whole.parts ?? [whole];
+
+/** Picks what one look shows, or all together. */
+export type View = <T extends Outcome & { readonly parts?: readonly T[] | undefined }>(whole: T) => T;
+
+export const allLooks: View = (whole) => whole;
 
 /** The answer, widened so that it fits this outcome too. */
 export function allowing(answer: Answer, other: Outcome): Answer {

@@ -9,11 +9,14 @@ export function errorIn(lines: readonly string[]): string | undefined {
   const said = lines.map((line) => line.trim()).filter((line) => !isStackFrame(line));
   const fatal = said.findLast((line) => /^panic|fatal|panicked/i.test(line) || isFatalInGlog(line));
   const errors = said.filter((line) => /error|fail|corrupt|\bbad\b|exception\b/i.test(line));
-  // MySQL and others end with an error that only says that they give up.
-  const reason = errors.findLast((line) => !/[\]:]\s*(aborting|exiting)\W*$/i.test(line));
+  const reason = errors.findLast((line) => !afterword.test(line));
   const refused = said.slice(-lastWordsLines).findLast((line) => refusal.test(line));
   return fatal ?? reason ?? refused ?? errors.at(-1);
 }
+
+/** MySQL, Gunicorn and SQLAlchemy end with errors that only say that they give up, or where to read more. */
+const afterword =
+  /[\]:]\s*(aborting|exiting)\W*$|worker failed to boot|worker \(pid:\d+\) exited|shutting down: master|background on this error/i;
 
 /** As C programs word an error without calling it one. Harmless warnings do too, so it counts only near the end. */
 const lastWordsLines = 5;

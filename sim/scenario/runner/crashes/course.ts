@@ -12,8 +12,8 @@ import { BadInput } from '../../../world/artefact.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { hasTarget } from './actions.ts';
 import type { Outcome } from './actions.ts';
-import { allowing, answerOf, fits, hasSameShape, quoted, storedIds } from './answers.ts';
-import type { Answer } from './answers.ts';
+import { allLooks, allowing, answerOf, fits, hasSameShape, quoted, storedIds } from './answers.ts';
+import type { Answer, View } from './answers.ts';
 import { withCleanRun, withComplaint } from './clean-run.ts';
 import { wordingOf } from './complaints.ts';
 import type { HostObserver } from './host.ts';
@@ -276,6 +276,7 @@ export async function showsLater(
   index: number,
   seen: Outcome,
   observer: HostObserver | undefined,
+  view: View = allLooks,
 ): Promise<boolean> {
   const isLast = course.phases.slice(index + 1).every(({ kind }) => kind === 'restart');
   if (isLast || course.watching === 'useless' || !seen.isOk) return false;
@@ -284,7 +285,7 @@ export async function showsLater(
   const quiet = { onPause: () => observer?.onPause?.() };
   const later = laterLooks.get(phase) ?? (await loops.settle(() => lookLater(course, index, quiet, loops)));
   laterLooks.set(phase, later);
-  return hasSameShape(later, seen) && fits(allowing(phase.answer, later), seen);
+  return hasSameShape(view(later), seen) && fits(allowing(view(phase.answer), view(later)), seen);
 }
 
 function lookLater(

@@ -10,8 +10,18 @@ import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
 import { acceptanceOf, isCuredByNewVolumes } from './acceptance.ts';
 import type { Outcome } from './actions.ts';
-import { answerOf, fits, hasShrunk, insteadOf, lacksCommonWords, lacksOldAndNew, partsOf, quoted } from './answers.ts';
-import type { Answer } from './answers.ts';
+import {
+  allLooks,
+  answerOf,
+  fits,
+  hasShrunk,
+  insteadOf,
+  lacksCommonWords,
+  lacksOldAndNew,
+  partsOf,
+  quoted,
+} from './answers.ts';
+import type { Answer, View } from './answers.ts';
 import { lookUntil, showsLater } from './course.ts';
 import type { Course, PlayedPhase } from './course.ts';
 import type { HostObserver } from './host.ts';
@@ -242,12 +252,24 @@ async function judge(course: Course, remains: Remains, session: Session): Promis
     const lostStep = shown === state.phase || mayBeUndone ? undefined : lostStepDamage(phase, seen);
     return judgeWorking(course, remains, session, shown, seen, lostStep);
   }
-  if (!seen.isOk && !(before ?? phase.answer).isOk) return judgeWithoutAnswer(course, remains, session, seen);
-  return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? wrongAnswerDamage(course, state, seen);
+  const isBlind = !(before ?? phase.answer).isOk && (!seen.isOk || seen.parts !== undefined);
+  if (isBlind) return judgeEachLook(course, remains, session, seen);
+  return answerDamage(course, remains, seen, session.observer, allLooks);
+}
+
+async function answerDamage(
+  course: Course,
+  remains: Remains,
+  seen: Outcome,
+  observer: HostObserver | undefined,
+  view: View,
+): Promise<Damage> {
+  const unsaved = await unsavedStepsDamage(course, remains, seen, observer, view);
+  return unsaved ?? wrongAnswerDamage(course, remains.crash, seen, view);
 }
 
 /** Where a look also fails before the step, only the other looks and the step itself can tell what the crash has done. */
-async function judgeWithoutAnswer(
+async function judgeEachLook(
   course: Course,
   remains: Remains,
   session: Session,
@@ -255,24 +277,45 @@ async function judgeWithoutAnswer(
 ): Promise<Damage | undefined> {
   const { crash: state } = remains;
   const phase = phaseOf(course, state);
-  const ofOthers = partsOf(seen).flatMap((part, index) => damageInLook(course, state, part, index) ?? []);
-  const grave = ofOthers.find(({ symptom }) => symptom === 'loses older data' || symptom === 'does not answer');
-  if (grave !== undefined) return (await unsavedStepsDamage(course, remains, seen, session.observer)) ?? grave;
-  if (phase.kind !== 'step') return judgeWorking(course, remains, session, state.phase, seen, undefined);
-  const isLost = phase.answer.isOk && isAnswered(course, state);
+  const sights: Sight[] = [];
+  for (const index of partsOf(seen).keys())
+    sights.push(await sightOf(course, remains, seen, session.observer, (whole) => whole.parts?.[index] ?? whole));
+  const damages = sights.filter((sight) => typeof sight === 'object');
+  const grave = damages.find(({ symptom }) => symptom !== 'lost step' && symptom !== 'half-done step');
+  if (grave !== undefined) return grave;
+  const isUndone = sights.includes('before');
   const logged = session.complaint(course.lines);
   const refusal = { ...failedLookDamage(seen), ...(logged && { logged }) };
-  if (isLost && !isFinding(course, refusal)) return refusal;
-  const ofStep = isLost ? lostStepDamage(phase, seen) : ofOthers[0];
-  return judgeWorking(course, remains, session, state.phase - 1, seen, ofStep);
+  let [ofStep] = damages;
+  if (isUndone && isAnswered(course, state)) {
+    if (!seen.isOk && !isFinding(course, refusal)) return refusal;
+    ofStep ??= lostStepDamage(phase, seen);
+  }
+  if (isUndone && sights.includes('after')) ofStep ??= halfDoneDamage(phase.title, insteadOf(seen, phase.answer));
+  if (ofStep !== undefined && seen.isOk) return ofStep;
+  const isDone = phase.kind !== 'step' || (!isUndone && sights.includes('after'));
+  return judgeWorking(course, remains, session, isDone ? state.phase : state.phase - 1, seen, ofStep);
 }
 
-/** Of one look among several, if that works both before and after the phase. */
-function damageInLook(course: Course, state: Crash, seen: Outcome, index: number): Damage | undefined {
-  const phases = course.phases.map((phase) => ({ ...phase, answer: partsOf(phase.answer)[index] ?? phase.answer }));
-  const answers = phases.slice(Math.max(0, state.phase - 1), state.phase + 1).map(({ answer }) => answer);
-  if (answers.some((answer) => !answer.isOk || fits(answer, seen))) return undefined;
-  return wrongAnswerDamage({ ...course, phases }, state, seen);
+/** Whether a look shows the data from before a step or from after it, or can't tell them apart. */
+type Sight = 'before' | 'after' | 'either' | Damage;
+
+async function sightOf(
+  course: Course,
+  remains: Remains,
+  whole: Outcome,
+  observer: HostObserver | undefined,
+  view: View,
+): Promise<Sight> {
+  const { crash: state } = remains;
+  const { kind, answer } = phaseOf(course, state);
+  const [seen, after] = [view(whole), view(answer)];
+  const before = kind === 'step' ? view(phaseOf(course, { phase: state.phase - 1 }).answer) : after;
+  if (!seen.isOk && !before.isOk) return after.isOk ? 'before' : 'either';
+  const shown = await phaseShown(course, state, seen, observer, view);
+  if (shown === undefined) return answerDamage(course, remains, seen, observer, view);
+  if (fits(before, after)) return 'either';
+  return shown === state.phase ? 'after' : 'before';
 }
 
 /** Has the application take a write. Where the step has suffered too, it reports whichever of the two is a finding. */
@@ -298,11 +341,12 @@ async function phaseShown(
   state: Crash,
   seen: Outcome,
   observer: HostObserver | undefined,
+  view: View = allLooks,
 ): Promise<number | undefined> {
   const candidates = phaseOf(course, state).kind === 'step' ? [state.phase, state.phase - 1] : [state.phase];
-  const exact = candidates.find((phase) => fits(phaseOf(course, { phase }).answer, seen));
+  const exact = candidates.find((phase) => fits(view(phaseOf(course, { phase }).answer), seen));
   if (exact !== undefined) return exact;
-  for (const phase of candidates) if (await showsLater(course, phase, seen, observer)) return phase;
+  for (const phase of candidates) if (await showsLater(course, phase, seen, observer, view)) return phase;
   return undefined;
 }
 
@@ -329,13 +373,14 @@ async function unsavedStepsDamage(
   { crash: state, keepsStop }: Remains,
   seen: Outcome,
   observer: HostObserver | undefined,
+  view: View,
 ): Promise<Damage | undefined> {
   const { kind, title, answer } = phaseOf(course, state);
-  const reached = course.phases.slice(0, state.phase).findLast((each) => fits(each.answer, seen));
+  const reached = course.phases.slice(0, state.phase).findLast((each) => fits(view(each.answer), seen));
   if (reached === undefined || kind === 'upgrade' || keepsStop) return undefined;
-  if (!fits(reached.answer, await storedBefore(course, state.phase, observer))) return undefined;
+  if (!fits(view(reached.answer), view(await storedBefore(course, state.phase, observer)))) return undefined;
   const text = `the steps after ${reached.title} are lost, as they are after a kill before ${title}`;
-  return { symptom: 'lost step', text, said: insteadOf(seen, answer) };
+  return { symptom: 'lost step', text, said: insteadOf(seen, view(answer)) };
 }
 
 const storedLooks = new WeakMap<PlayedPhase, Outcome>();
@@ -367,14 +412,21 @@ const lostStepDamage = ({ title, answer }: PlayedPhase, seen: Outcome): Damage =
   said: insteadOf(seen, answer),
 });
 
-function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage {
-  const { answer, title, kind } = phaseOf(course, state);
-  const earlier = course.phases.slice(0, state.phase);
-  const before = earlier.at(-1)?.answer;
+const halfDoneDamage = (title: string, said: string): Damage => ({
+  symptom: 'half-done step',
+  text: `${title} is left half done`,
+  said,
+});
+
+function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome, view: View): Damage {
+  const { title, kind } = phaseOf(course, state);
+  const answer = view(phaseOf(course, state).answer);
+  const earlier = course.phases.slice(0, state.phase).map((phase) => view(phase.answer));
+  const before = earlier.at(-1);
   const said = insteadOf(seen, answer);
   const isInStep = kind === 'step' && !isAnswered(course, state);
   const older = olderDataDamage(isInStep ? insteadOf(seen, before ?? answer) : said);
-  const wentBack = kind !== 'upgrade' && earlier.some((each) => fits(each.answer, seen));
+  const wentBack = kind !== 'upgrade' && earlier.some((each) => fits(each, seen));
   if (wentBack) return older;
   if (!seen.isOk && answer.isOk) return failedLookDamage(seen);
   if (before?.isOk && answer.isOk && lacksCommonWords(before, answer, seen)) return older;
@@ -382,13 +434,13 @@ function wrongAnswerDamage(course: Course, state: Crash, seen: Outcome): Damage 
   if (kind !== 'step') return { symptom: 'wrong data', text: `${title} leaves wrong data`, said };
   if (destroysEarlierStep(earlier, answer, seen)) return older;
   if (!isInStep) return { symptom: 'lost step', text: `a part of ${title} is lost, although it had returned`, said };
-  return { symptom: 'half-done step', text: `${title} is left half done`, said };
+  return halfDoneDamage(title, said);
 }
 
 /** A step may overwrite what an earlier one has stored, but one of the two must remain. */
-function destroysEarlierStep(earlier: readonly PlayedPhase[], after: Answer, seen: Outcome): boolean {
-  const atFirst = earlier[0]?.answer;
-  const before = earlier.at(-1)?.answer;
+function destroysEarlierStep(earlier: readonly Answer[], after: Answer, seen: Outcome): boolean {
+  const atFirst = earlier[0];
+  const before = earlier.at(-1);
   if (atFirst === undefined || !before?.isOk || !after.isOk) return false;
   return !fits(atFirst, before) && lacksOldAndNew(before, after, seen);
 }
@@ -429,7 +481,11 @@ async function judgeWrite(
     if (isOnDocker(state) && result.metScratch.length > 0) return undefined;
     return unwrittenDamage(target, result, logged ?? session.complaint(course.lines));
   }
-  if (!result.isAsExpected) return lossByWrite(course, session, target, before, expected ?? course.afterRepeat);
+  if (!result.isAsExpected) {
+    // A step that was half done has now been taken more than once.
+    const wasExact = partsOf(answer).every((part, index) => !part.isOk || fits(part, partsOf(seen)[index] ?? seen));
+    return wasExact ? lossByWrite(course, session, target, before, expected ?? course.afterRepeat) : undefined;
+  }
   const hidden = checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true, followsWrite: true };
 }

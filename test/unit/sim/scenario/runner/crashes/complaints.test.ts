@@ -37,4 +37,11 @@ test('ordinary lines are no error, but the last one is better than nothing', () 
   assert.equal([errorIn(lines), mostTelling(lines)], [undefined, 'listening on 80']);
 });
 
+test("a worker's exception is quoted, and not its master's farewell", () => {
+  const cause = 'sqlalchemy.exc.OperationalError: table project already exists';
+  const after = ['Worker (pid:7) exited with code 3', 'Shutting down: Master', 'Reason: Worker failed to boot.'];
+  const lines = [cause, '(Background on this error at: a page)', ...after.map((line) => `[1] [ERROR] ${line}`)];
+  assert.is(mostTelling(lines), cause);
+});
+
 test.run();
