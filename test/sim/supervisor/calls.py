@@ -261,6 +261,8 @@ def proc_describes_the_process():
     assert f'PPid:\t{os.getppid()}\n' in open('/proc/self/status').read()
     assert open(f'/dev/fd/{create("file", b"data")}').read() == 'data'
     assert '[stack]' in open('/proc/self/maps').read()
+    if os.path.exists('/proc/net/ipv6_route'):
+        assert all(len(line.split()) == 10 for line in open('/proc/net/ipv6_route'))
 
 
 @case

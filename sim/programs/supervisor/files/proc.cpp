@@ -160,6 +160,8 @@ static string processFile(int id, const string &name, const string &path) {
   if (name == "net/udp") return describeSockets(AF_INET, SOCK_DGRAM);
   if (name == "net/udp6") return describeSockets(AF_INET6, SOCK_DGRAM);
   if (name == "net/route") return describeRoutes();
+  // .NET reads it to list the interfaces. No IPv6 address can be reached but ::1, which needs no route.
+  if (name == "net/ipv6_route") return "";
   fail(ENOENT);
 }
 
