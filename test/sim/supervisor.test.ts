@@ -189,6 +189,10 @@ onLinux('programs see the same processor and pages, however they ask', async () 
   assert.equal((await run([script])).lines, [machine(), '2', '0', `${pageBytes} 1 1 0 16384`]);
 });
 
+onLinux('every mapping seems to have shared and dirty pages, which Redis demands on arm64', async () => {
+  assert.equal((await run(['grep Shared_Dirty /proc/self/smaps | sort -u'])).lines, ['Shared_Dirty: 4 kB']);
+});
+
 (process.arch === 'arm64' ? onLinux : () => {})('it warns of what an arm64 computer can not hide', async () => {
   const { warnings } = await runScenario(scenarioOf(['true']), { runImages: true });
   const [major, minor] = release().split('.').map(Number);

@@ -147,7 +147,8 @@ static string processFile(int id, const string &name, const string &path) {
   if (name == "statm")
     return formatted("%ld %ld 0 0 0 0 0\n", shownVirtualBytes / memoryPageBytes, shownResidentBytes / memoryPageBytes);
   if (name == "maps") return describeMappings(id, "");
-  if (name == "smaps") return describeMappings(id, "Rss: 0 kB\nPss: 0 kB\nShared_Dirty: 0 kB\nPrivate_Dirty: 0 kB\n");
+  // On arm64, Redis takes a forked page that isn't shared and dirty for a bug of the kernel, and refuses to start.
+  if (name == "smaps") return describeMappings(id, "Rss: 0 kB\nPss: 0 kB\nShared_Dirty: 4 kB\nPrivate_Dirty: 0 kB\n");
   if (name == "mounts" || name == "mountinfo") return describeMounts(name == "mountinfo");
   if (name == "auxv" && findThread(id)) return findThread(id)->process->auxiliaryVector;
   if (name == "cgroup") return "0::/\n";
