@@ -85,7 +85,7 @@ export async function runProgram(
   signal?.addEventListener('abort', stop);
   // A program may exit before it has read everything. Its exit code then says why.
   const fed = pipeline(input, child.stdin).catch((error: NodeJS.ErrnoException) => {
-    if (!/^(EPIPE|ECONNRESET|ERR_STREAM_\w+)$/.test(error.code ?? '')) throw error;
+    if (!/^(EPIPE|ECONNRESET|ECANCELED|ERR_STREAM_\w+)$/.test(error.code ?? '')) throw error;
   });
   try {
     const [[code]] = await Promise.all([once(child, 'close'), fed]);

@@ -7,7 +7,7 @@ export const placementMutants = [
   ['completely down', '../../cluster/state/nodes/eviction-pace.ts', 'down === all || !isMostlyDown', '!isMostlyDown'],
   ['gets one replacement', 'node/mass-outage.ts', 'lost.slice(0, missing)', 'lost'],
   ['no pod is deleted', 'controllers/replaced-pods.ts', "!== 'stopped'", '!== null'],
-  ['failover starts with', 'node/failover.ts', 'countMoreUrgent(node) >= places', 'false'],
+  ['failover starts with', 'node/failover.ts', 'countMoreUrgent(node, places) >= places', 'false'],
   ['is scheduled before', 'node/eviction-rules.ts', 'isLastReplica ? 0.5 : 0', '0'],
   ['an older spare', 'scheduler/preemption.ts', 'spares.add(pod);', ''],
   ['has been stable', 'planner/draft.ts', ' && input.isStable(node.name)', ''],
