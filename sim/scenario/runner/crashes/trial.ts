@@ -482,13 +482,17 @@ async function judgeWrite(
     return unwrittenDamage(target, result, logged ?? session.complaint(course.lines));
   }
   if (!result.isAsExpected) {
-    // A step that was half done has now been taken more than once.
-    const wasExact = partsOf(answer).every((part, index) => !part.isOk || fits(part, partsOf(seen)[index] ?? seen));
-    return wasExact ? lossByWrite(course, session, target, before, expected ?? course.afterRepeat) : undefined;
+    // Such a step has now been taken more than once.
+    if (wasHalfDone(answer, seen)) return undefined;
+    return lossByWrite(course, session, target, before, expected ?? course.afterRepeat);
   }
   const hidden = checksNextStart ? await judgeNextStart(course, session, target) : undefined;
   return hidden && { ...hidden, wasHidden: true, followsWrite: true };
 }
+
+/** Whether one look has failed, and another has shown something other than `answer`. */
+const wasHalfDone = (answer: Answer, seen: Outcome): boolean =>
+  !seen.isOk && partsOf(answer).some((part, index) => part.isOk && !fits(part, partsOf(seen)[index] ?? seen));
 
 function unwrittenDamage(
   { title }: PlayedPhase,
