@@ -13,6 +13,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { WorkerRecord } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import type { Claim, Readiness } from '../../../cluster/protocol/workers.ts';
+import { holdsFencingLease } from '../../../cluster/state/nodes/fenced-pods.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Core } from '../../core/core.ts';
 
@@ -68,6 +69,12 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     else servedCounts.set(member, count);
   }
 
+  /** A worker of a crowded member waits for its turn to dial, and must not be dead by then. One with a lease doesn't wait. */
+  function extraGraceMs(member: PeerId, name: string): number {
+    const extraMs = (servedCounts.get(member) ?? 0) * workerLimits.spreadMsPerWorker - workerLimits.suspectMs;
+    return extraMs <= 0 || holdsFencingLease(core.state, name) ? 0 : extraMs;
+  }
+
   function claim(member: PeerId, { worker, state, ready, reason }: Claim): void {
     const entry = entries.get(worker);
     if (entry === undefined) return;
@@ -81,8 +88,7 @@ export function createRoster(core: Core, hooks: RosterHooks): Roster {
     if (readiness === undefined) {
       absences.set(worker, {
         elapsedMs: 0,
-        // A worker of a crowded member waits for its turn to dial, and must not be dead by then.
-        crowdMs: Math.max(0, (servedCounts.get(member) ?? 0) * workerLimits.spreadMsPerWorker - workerLimits.suspectMs),
+        crowdMs: extraGraceMs(member, entry.name),
         busyMs: 0,
         graceMs: state === 'lost' ? workerLimits.lostGraceMs : workerLimits.moveGraceMs,
       });

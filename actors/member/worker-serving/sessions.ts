@@ -7,7 +7,6 @@ import type { PeerId } from '../../../cluster/ids.ts';
 import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
 import type { Change } from '../../../cluster/objects/commands.ts';
-import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts';
 import type {
   Claim,
   FromWorker,
@@ -17,7 +16,8 @@ import type {
   WorkerRequest,
 } from '../../../cluster/protocol/workers.ts';
 import { featureLevels } from '../../../cluster/release.ts';
-import { get, podsOnNode } from '../../../cluster/state/query.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { holdsFencingLease } from '../../../cluster/state/nodes/fenced-pods.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
 import { countVisits } from '../../../cluster/state/work.ts';
 import { encodeWorkerMessage } from '../../../cluster/wire/workers.ts';
@@ -130,8 +130,7 @@ export function createSessions(
   const writes = createWriteWindow(core.now, () => sessions.size);
   let sharedVersion = 0;
 
-  const hasLease = (node: string): boolean =>
-    podsOnNode(core.state, node).some(({ metadata }) => get(core.state, fenceLeaseKey(metadata.uid)) !== null);
+  const hasLease = (node: string): boolean => holdsFencingLease(core.state, node);
 
   function send(worker: PeerId, message: ToWorker): void {
     const frame = encodeWorkerMessage(message);

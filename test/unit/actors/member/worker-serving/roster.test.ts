@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRoster } from '../../../../../actors/member/worker-serving/roster.ts';
+import { createState } from '../../../../../cluster/state/state.ts';
 
 function breaksStreams({ isMember, isServed }) {
   let isBroken = false;
@@ -24,7 +25,7 @@ test("a promoted worker's streams go on, unless they went through a member", () 
 });
 
 function secondsUntilDead(served) {
-  const roster = createRoster({}, { changed() {}, moved() {}, isMember: () => false });
+  const roster = createRoster({ state: createState() }, { changed() {}, moved() {}, isMember: () => false });
   for (let worker = 0; worker < served; worker++) {
     roster.add({ peer: worker, metadata: { name: `worker-${worker}` } });
     roster.claim('member', { worker, state: 'attached', ready: true, reason: '' });
