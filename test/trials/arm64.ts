@@ -3,7 +3,8 @@
 //     npm run trial arm64 -- [PART…] [--only REGEXP] [--release ARCHIVE] [--dir FOLDER]
 //
 // Needs root, cpio and `qemu-system-aarch64`, on Debian. --only chooses tests by their names. --release names an archive
-// for arm64, which is otherwise built. --dir keeps the guest's disk for the next time.
+// for arm64, which is otherwise built. --dir keeps the guest's disk for the next time. The part `package`
+// takes half an hour of CPU time.
 
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
