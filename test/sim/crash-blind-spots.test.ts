@@ -207,6 +207,7 @@ onLinux("an upgrade may rename a label, but not lose a step's number", async () 
   assert.is(await obstacleOf('title: milk, done: true', 'name: milk, done: 1'), undefined);
   assert.match(await obstacleOf('a 4711', 'a'), 'which lacks "4711"');
   assert.match(await obstacleOf('alice: x, bob: x', 'bob: x'), 'which lacks "alice"');
+  assert.is(await obstacleOf('first: Ada, last: Lovelace', 'name: Ada Lovelace'), undefined);
 });
 
 onLinux("the minimum empties an image's file that the entrypoint rewrites", async () => {

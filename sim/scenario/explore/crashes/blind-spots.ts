@@ -52,7 +52,10 @@ function lossInUpgrade({ phases }: Course): { isGrave: boolean; text: string } |
   const isShorter = wordsIn(after.text).length < wordsIn(before.text).length;
   const isLabel = (word: string): boolean => ['":', ':', '='].some((end) => before.text.includes(word + end));
   const isText = (word: string): boolean => /\p{L}{3}/u.test(word) && !/^(true|false|null)$/.test(word);
-  const written = lost.find((word) => inSteps.has(word) && (isShorter || (isText(word) && !isLabel(word))));
+  const wordsBefore = new Set(wordsIn(before.text));
+  const mayRename = wordsIn(after.text).some((word) => !wordsBefore.has(word));
+  const isData = (word: string): boolean => (isLabel(word) ? isShorter && !mayRename : isShorter || isText(word));
+  const written = lost.find((word) => inSteps.has(word) && isData(word));
   const lack = written === undefined ? '' : `, which lacks "${written}"`;
   const text = `the look shows ${quoted(before, after)} before it, but ${quoted(after, before)} after it${lack}`;
   return { isGrave: kept.length === 0 || written !== undefined || goesBack, text };
