@@ -13,7 +13,7 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { WorkerRecord } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { Liveness } from '../../../cluster/protocol/gossip.ts';
 import type { Claim, Readiness } from '../../../cluster/protocol/workers.ts';
-import { holdsFencingLease } from '../../../cluster/state/nodes/fenced-pods.ts';
+import { holdsFencingLease } from '../../../cluster/state/nodes/fencing.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { Core } from '../../core/core.ts';
 

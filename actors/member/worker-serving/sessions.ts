@@ -17,7 +17,7 @@ import type {
 } from '../../../cluster/protocol/workers.ts';
 import { featureLevels } from '../../../cluster/release.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { holdsFencingLease } from '../../../cluster/state/nodes/fenced-pods.ts';
+import { holdsFencingLease } from '../../../cluster/state/nodes/fencing.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
 import { countVisits } from '../../../cluster/state/work.ts';
 import { encodeWorkerMessage } from '../../../cluster/wire/workers.ts';

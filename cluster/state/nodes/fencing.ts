@@ -15,7 +15,7 @@ import { resources } from '../../objects/objects.ts';
 import { isReplicatedVolume } from '../../objects/kinds/replicated-class.ts';
 import type { Lease, Pod } from '../../objects/types.ts';
 import { mobilityOf, persistentVolumesOf } from '../mobility.ts';
-import { get, list } from '../query.ts';
+import { get, list, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
 
 /** Null unless the pod has the annotation or a replicated volume, or is a scheduled run. The first of these sets the length. */
@@ -47,3 +47,6 @@ function replicatedHandlesOf(state: State, pod: Pod): readonly string[] {
   );
   return [...new Set([...bound, ...(lease === null ? [] : leasedVolumesOf(lease))])].sort();
 }
+
+export const holdsFencingLease = (state: State, node: string): boolean =>
+  podsOnNode(state, node).some(({ metadata }) => get(state, fenceLeaseKey(metadata.uid)) !== null);
