@@ -140,6 +140,10 @@ export const staleHolders = (record: VolumeRecord): readonly Copy[] =>
 
 export const mustSave = ({ toSave }: Copy): boolean => toSave?.isDone === false;
 
+/** Its resync relies on the doubt for blocks beyond its list, and reports nothing if it is interrupted. So the doubt must stay. */
+export const mayGetUnlisted = ({ role, session, doubted }: Copy): boolean =>
+  role === 'learner' && session !== null && !doubted?.isDismissed && (doubted?.blocks.length ?? 0) >= savedBlocksMax;
+
 export const answers = (report: SaveReport | undefined, order: SaveOrder): report is SaveReport =>
   report?.name === order.name && report.blocks + report.missed === order.blocks.length;
 
@@ -246,10 +250,10 @@ export function withWarningEnded(record: VolumeRecord, doubt: Doubt): VolumeReco
 /**
  * Whether a resync must copy nothing, and report its doubtful blocks first. The leader answers each refusal by adding
  * the finding to the copy's `doubted`, and starts the next attempt only once the copy has saved. So the same finding is
- * never refused twice in a row.
+ * never refused twice in a row, unless the owner dismisses in between a doubt that couldn't list all of it.
  *
  * An attempt that goes ahead may be interrupted before it reports anything. So each block that it overwrites must
- * already be saved, or dismissed, or covered by the owner's notice that the limit was exceeded.
+ * already be saved, or listed and dismissed, or covered by a standing notice that the limit was exceeded.
  */
 export function mustReportFirst(
   mismatch: Mismatch,
@@ -259,12 +263,13 @@ export function mustReportFirst(
   if (!sendsDoubtful || doubted === null) return true;
   if (doubted === undefined) return false;
   if (mismatch.isDamaged && !doubted.isDamaged) return true;
+  if (doubted.isDismissed && isNews(mismatch, doubted)) return true;
   // Nothing more can be saved until a dismissal makes room. Holding the resync back would leave the volume short of copies.
   if (doubted.exceedsLimit && !doubted.isDismissed) return false;
   // Where the target is empty, an absent copy may still hold the good version.
   const isUnlisted = (block: number): boolean => !doubted.blocks.includes(block);
   if (doubted.blocks.length < savedBlocksMax && mismatch.listed?.blocks.some(isUnlisted)) return true;
-  return furtherHeldBlocks(doubted, mismatch).length > 0 || (hasUnlistedData(mismatch) && !doubted.exceedsLimit);
+  return furtherHeldBlocks(doubted, mismatch).length > 0 || hasUnlistedData(mismatch);
 }
 
 /**
@@ -275,7 +280,7 @@ export function mustReportFirst(
 export function withFinding(known: DoubtfulResync | null, mismatch: Mismatch): DoubtfulResync {
   const { listed = { blocks: [], held: 0 }, isDamaged } = mismatch;
   const found = { ...listed, isDamaged, ...(hasUnlistedData(mismatch) && { exceedsLimit: true as const }) };
-  if (known === null || (known.isDismissed && isNews(found, known))) return found;
+  if (known === null || (known.isDismissed && isNews(mismatch, known))) return found;
   const held = union(heldBlocks(found), heldBlocks(known));
   return {
     ...known,
@@ -286,11 +291,10 @@ export function withFinding(known: DoubtfulResync | null, mismatch: Mismatch): D
   };
 }
 
-/** A full list may have dropped an empty block that was found before, so only blocks with data count then. */
-function isNews(found: DoubtfulResync, known: DoubtfulResync): boolean {
-  if ((found.isDamaged && !known.isDamaged) || (found.exceedsLimit && !known.exceedsLimit)) return true;
-  const counted = known.blocks.length < savedBlocksMax ? found.blocks : heldBlocks(found);
-  return counted.some((block) => !known.blocks.includes(block));
+/** Blocks for which a list had no room can't be told from further ones, so they always count as new. */
+function isNews({ isDamaged, doubtfulBlocks, listed }: Mismatch, known: DoubtfulResync): boolean {
+  const repeated = listed?.blocks.filter((block) => known.blocks.includes(block)) ?? [];
+  return repeated.length < doubtfulBlocks || (isDamaged && !known.isDamaged);
 }
 
 /** Whether the target may hold data in doubtful blocks for which the finding's list had no room. */

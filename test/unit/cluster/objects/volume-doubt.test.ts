@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert';
 import { saveTasks } from '../../../../actors/agents/replicated/save-tasks.ts';
 import { retire } from '../../../../actors/leader/controllers/volume/replicated/placement.ts';
 import { withMismatch, withoutExpiredDoubt } from '../../../../actors/leader/controllers/volume/replicated/tables.ts';
-import { newCopy } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { planDismissal } from '../../../../actors/member/serving/routes/volumes/salvage-requests.ts';
+import { newCopy, recordKey } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   doubtText,
   mustReportFirst,
@@ -135,7 +136,7 @@ test('a dismissed resync that was interrupted within an empty block goes on, wit
   assert.equal([isRefused(next, halfCopied), next.doubt], [false, null]);
 });
 
-test('no finding is refused twice, whatever was found, saved or dismissed before', () => {
+test('no finding is refused twice, unless a doubt that could not list it is dismissed in between', () => {
   const random = createRandom(1);
   const lists = [[1], [2], [1, 2], [2, 1], many, [900, ...many.slice(1)]];
   for (let round = 0; round < 200; round += 1) {
@@ -145,8 +146,11 @@ test('no finding is refused twice, whatever was found, saved or dismissed before
       const found = { blocks, held: [0, 1, blocks.length][random.below(3)], isDamaged: random.chance(1, 3) };
       record = resync(record, found);
       if (mustSave(record.copies[1])) record = save(record);
-      if (random.chance(1, 2)) record = withoutDoubt(record);
       assert.not.ok(isRefused(record, found), `round ${round}, attempt ${attempt}`);
+      if (random.chance(1, 2)) continue;
+      record = withoutDoubt(record);
+      const isListed = blocks.every((block) => record.copies[1].doubted.blocks.includes(block));
+      assert.is(isRefused(record, found), !isListed, `round ${round}, attempt ${attempt}, dismissed`);
     }
   }
 });
@@ -216,7 +220,6 @@ test('the problem says that the limit is exceeded before the first block is sent
     const told = resync(full, further);
     assert.match(textOf(told), 'the rest are replaced unsaved');
     assert.not.ok(isRefused(told, holding([901])));
-    assert.is(resync(withoutDoubt(told), further).doubt, null);
   }
 });
 
@@ -228,12 +231,57 @@ test('the problem says so if a resync finds further blocks only after it has sen
   assert.not.match(after(holding([5], { isDamaged: true })), 'had already been replaced');
 });
 
-test('a dismissal during the attempt that exceeds the limit outlasts that attempt', () => {
-  const dismissed = withoutDoubt(save(resync(start, holding(many, { doubtfulBlocks: 1_000 }))));
-  const mismatch = mismatchOf(holding([...many.slice(1), 256], { doubtfulBlocks: 999 }));
-  const after = (more) =>
-    withMismatch(dismissed, { node: 'b', outcome: 'synced', mismatch: { ...mismatch, ...more } }, { wallMs: 0 }).doubt;
-  assert.equal([after({}), Boolean(after({ isDamaged: true }))], [null, true]);
+/** A doubt about more blocks than its list holds, and what a later attempt may find beyond that list. */
+const overLimit = [256, 0].flatMap((held) => {
+  const first = { blocks: many, held, doubtfulBlocks: 1_000, isDamaged: true };
+  const further = { blocks: [2_000], held: Math.min(held, 1), isDamaged: true };
+  return [further, { ...first, doubtfulBlocks: 1_001 }, first].map((found) => ({ first, found }));
+});
+
+function afterDismissal(found) {
+  const record = resync(start, found);
+  return withoutDoubt(orderOf(record) ? save(record) : record);
+}
+
+test('an attempt that has sent unlisted blocks raises the doubt again, if that was dismissed meanwhile', () => {
+  for (const { first, found } of overLimit) {
+    const transfer = { node: 'b', outcome: 'synced', mismatch: mismatchOf(found) };
+    assert.equal(withMismatch(afterDismissal(first), transfer, { wallMs: 0 }).doubt?.causes, ['resync']);
+  }
+});
+
+test('after a dismissal, an attempt sends unlisted blocks only once the doubt stands again', () => {
+  for (const { first, found } of overLimit) {
+    const dismissed = afterDismissal(first);
+    assert.ok(isRefused(dismissed, found));
+    const next = resync(dismissed, found);
+    assert.equal([next.doubt.causes, isRefused(next, found)], [['resync'], false]);
+  }
+});
+
+test('neither the owner nor time ends a doubt while an attempt may send unlisted blocks', () => {
+  function endings(found, session) {
+    const raised = resync(start, { ...found, isDamaged: false });
+    const { copies, ...rest } = orderOf(raised) ? save(raised) : raised;
+    const record = { ...rest, metadata: { name: 'data' }, copies: [copies[0], { ...copies[1], session }] };
+    const state = { objects: new Map([[recordKey('data'), record]]) };
+    const { ops, problem } = planDismissal(state, { volume: 'data', id: record.doubt.id });
+    if (ops === undefined) assert.match(problem.message, 'the copy on b is still catching up');
+    return [ops !== undefined, withoutExpiredDoubt(record, { wallMs: record.doubt.endsAtMs }) !== record];
+  }
+  const running = { export: 'e1', resync: 'hashes', pass: 0 };
+  for (const { first } of overLimit) {
+    assert.equal(endings(first, running), [false, false]);
+    assert.equal(endings(first, null), [true, true]);
+  }
+  assert.equal(endings(holding(many.slice(1)), running), [true, true]);
+});
+
+test('a dismissal covers the listed blocks of a doubt that has exceeded the limit', () => {
+  for (const { first } of overLimit) {
+    const rest = { ...first, doubtfulBlocks: many.length };
+    assert.equal([isRefused(afterDismissal(first), rest), resync(afterDismissal(first), rest).doubt], [false, null]);
+  }
 });
 
 test('an absent copy that is still in sync must save the blocks that a new copy gets in doubt', () => {
@@ -277,7 +325,6 @@ test('whatever an attempt sends is saved, or was dismissed, or is said to be uns
     let record = start;
     let saved = new Set();
     let reported = new Set();
-    let wasToldOfLimit = false;
     let doubtful = [];
     for (let attempt = 0; attempt < 20; attempt += 1) {
       const percent = [10, 70, 100][random.below(3)];
@@ -291,12 +338,11 @@ test('whatever an attempt sends is saved, or was dismissed, or is said to be uns
         if (mustSave(record.copies[1])) record = save(record);
         saved = new Set([...saved, ...(orderOf(record)?.blocks ?? [])]);
         reported = new Set([...reported, ...found.blocks]);
-        wasToldOfLimit ||= record.doubt?.exceedsLimit === true;
       } else {
         // The attempt sends its blocks, and is interrupted before it reports.
         const isCovered = record.doubt
           ? record.doubt.exceedsLimit || doubtful.every((block) => saved.has(block))
-          : found.blocks.every((block) => reported.has(block)) && (wasToldOfLimit || doubtful.length <= 256);
+          : doubtful.length <= 256 && doubtful.every((block) => reported.has(block));
         assert.ok(isCovered, `round ${round}, attempt ${attempt}`);
       }
       if (random.chance(1, 4)) [record, saved] = [withoutDoubt(record), new Set()];

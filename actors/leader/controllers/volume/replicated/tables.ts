@@ -13,6 +13,7 @@ import {
   furtherHeldBlocks,
   heldBlocks,
   idleHolders,
+  mayGetUnlisted,
   mustSave,
   withDoubt,
   withFinding,
@@ -77,9 +78,7 @@ function withDoubtOfResync(
 ): VolumeRecord {
   const { mismatch } = transfer;
   const isSynced = transfer.outcome === 'synced';
-  // The owner may dismiss the notice of the limit while the attempt that it has let through still runs.
-  const isCovered = isSynced && known?.isDismissed && known.exceedsLimit && (known.isDamaged || !mismatch.isDamaged);
-  const doubted = isCovered ? known : withFinding(known, mismatch);
+  const doubted = withFinding(known, mismatch);
   const record = withCopies(given, (copy) => (copy.node === transfer.node ? { ...copy, doubted } : copy));
   if (doubted.isDismissed) return record;
   const { listed = { blocks: [], held: 0 } } = mismatch;
@@ -116,12 +115,13 @@ const exactMarkOf = ({ agreed }: Copy): number | null =>
 export const hasMissedNothing = (record: VolumeRecord, copy: Copy): boolean =>
   record.identical && exactMarkOf(copy) === record.checkpoint;
 
-/** A doubt that ordinary writes explain ends by itself, but not before its blocks are saved. */
+/** A doubt that ordinary writes explain ends by itself, but not while a copy needs it. */
 export function withoutExpiredDoubt(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { doubt } = record;
   if (doubt?.endsAtMs === undefined || doubt.hasEnded) return record;
   const leftMs = doubt.endsAtMs - facts.wallMs;
-  if (leftMs <= 0) return record.copies.some(mustSave) ? record : withWarningEnded(record, doubt);
+  const isNeeded = record.copies.some((copy) => mustSave(copy) || mayGetUnlisted(copy));
+  if (leftMs <= 0) return isNeeded ? record : withWarningEnded(record, doubt);
   facts.reviewAfter(leftMs);
   return record;
 }

@@ -19,6 +19,7 @@ import type { Copy, VolumeRecord } from '../../../../../cluster/objects/records/
 import { setAside } from '../../../../../cluster/objects/records/volumes/volume-salvage.ts';
 import { blocksToGiveUp } from '../../../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import {
+  mayGetUnlisted,
   mustSave,
   staleHolders,
   withDoubt,
@@ -192,6 +193,12 @@ export function planDismissal(state: State, request: unknown): Plan | Problem {
     return conflict(
       `the copy on ${unsaved.node} may hold the only good version, and has yet to save it; ` +
         'bring that node back, or remove it from the cluster if it is lost',
+    );
+  const learner = record.copies.find(mayGetUnlisted);
+  if (learner !== undefined)
+    return conflict(
+      `the copy on ${learner.node} is still catching up from ${record.primary}, and may get further doubtful blocks; ` +
+        'try again when it has caught up',
     );
   return { ops: [updateOp(volumeRecords, record, withoutDoubt(record))], answer: {} };
 }
