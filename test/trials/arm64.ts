@@ -42,7 +42,7 @@ const parts = {
   // The empty name chooses all tests. The other is one of those that skip themselves without gcc or Python.
   supervisor: { ...usual, names: ['', 'calls give'] },
   holds: { ...usual, file: 'test/sim/holds.test.ts' },
-  package: { ...usual, file: 'test/trials/arm64/package.test.ts' },
+  package: { ...usual, file: 'test/trials/arm64/package.ts' },
   container: { ...usual, names: ['restarted call', 'seed alone', 'same processor'], wrap: inContainer },
   'large-pages': {
     ...usual,

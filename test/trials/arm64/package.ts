@@ -1,4 +1,5 @@
 // Runs in the guest: the README's crash test, and real servers through a power cut, with the `shoal` on the PATH.
+// Its name has no ".test", or the test runner would start it on the host.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
