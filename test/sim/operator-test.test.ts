@@ -209,9 +209,10 @@ test('a crash of a Go program is shown with its cause', () => {
 });
 
 test("a program that does not start, or exits at once, is the user's mistake", async () => {
+  // Each test empties its folder first, so two at once can't share one.
   const [missing, exits] = await Promise.all([
-    simTest('--', './nowhere'),
-    simTest('--', 'sh', '-c', 'echo no licence; exit 3'),
+    simTest('--out', join(folder, 'missing'), '--', './nowhere'),
+    simTest('--out', join(folder, 'exits'), '--', 'sh', '-c', 'echo no licence; exit 3'),
   ]);
   assert.equal([missing.status, exits.status], [2, 2]);
   assert.match(missing.err, 'cannot start ./nowhere: no such program');
