@@ -1,6 +1,9 @@
 // `npm run bench fleet`: what ordinary events and failures cost the members of a cluster with thousands of nodes, while a
 // client writes ten times a second. Time is simulated, but each member's events take the CPU time that they really need.
 
+import { spawnSync } from 'node:child_process';
+import { totalmem } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { isReadyNode } from '../../cluster/objects/conditions.ts';
 import { objectKey } from '../../cluster/ids.ts';
@@ -8,6 +11,7 @@ import { resources } from '../../cluster/objects/objects.ts';
 import type { Node } from '../../cluster/objects/types.ts';
 import { stateBytes } from '../../cluster/state/capacity.ts';
 import { get } from '../../cluster/state/query.ts';
+import { countBuffersWithHeap, nodeFlags } from '../../runtime/host/node-flags.ts';
 import { count, percentile, printTable, sizeFrom } from '../figures.ts';
 import { startFleet } from './cluster.ts';
 import type { Fleet } from './cluster.ts';
@@ -40,6 +44,8 @@ export function benchFleet(args: string[]): void {
     process.exitCode = values.help ? 0 : 2;
     return;
   }
+  if (!nodeFlags.every((flag) => process.execArgv.includes(flag))) return runWithPeerFlags(args);
+  countBuffersWithHeap();
   const fleet = startFleet({ nodes, pods });
   const { applications, pods: made } = fleet.population;
   const title = `${count(nodes)} nodes, ${count(made)} pods, ${count(applications.length)} Deployments: the busiest member`;
@@ -50,6 +56,13 @@ export function benchFleet(args: string[]): void {
     names.map((name) => measure(fleet, name as PhaseName)),
   );
   console.log(process.exitCode ? '\nAn objective was missed.' : '\nAll objectives were met.');
+}
+
+/** With Node's default flags, the updates' buffers set off a full collection every few seconds, which no peer has. */
+function runWithPeerFlags(args: string[]): void {
+  const flags = [`--max-old-space-size=${Math.floor((0.75 * totalmem()) / 2 ** 20)}`, ...nodeFlags, ...process.execArgv];
+  const main = join(import.meta.dirname, '../main.ts');
+  process.exitCode = spawnSync(process.execPath, [...flags, main, 'fleet', ...args], { stdio: 'inherit' }).status ?? 1;
 }
 
 /** `npm run bench large` is the largest fleet. `SHOAL_BENCH_PODS` sets its size. */

@@ -101,8 +101,8 @@ function loseThird({ workers, population, state }: Fleet): Phase {
   };
   const spared = countReady();
   return {
-    secondsMax: 300,
-    ...(workers.length <= 1_000 && { secondsWanted: 120 }),
+    secondsMax: 900,
+    secondsWanted: workers.length <= 1_000 ? 120 : 300,
     isOver: () => countReady() >= population.pods,
     progress: () => `${count(countReady() - spared)} of ${count(population.pods - spared)} pods were back`,
   };
