@@ -60,7 +60,11 @@ export function benchFleet(args: string[]): void {
 
 /** With Node's default flags, the updates' buffers set off a full collection every few seconds, which no peer has. */
 function runWithPeerFlags(args: string[]): void {
-  const flags = [`--max-old-space-size=${Math.floor((0.75 * totalmem()) / 2 ** 20)}`, ...nodeFlags, ...process.execArgv];
+  const flags = [
+    `--max-old-space-size=${Math.floor((0.75 * totalmem()) / 2 ** 20)}`,
+    ...nodeFlags,
+    ...process.execArgv,
+  ];
   const main = join(import.meta.dirname, '../main.ts');
   process.exitCode = spawnSync(process.execPath, [...flags, main, 'fleet', ...args], { stdio: 'inherit' }).status ?? 1;
 }

@@ -5,6 +5,7 @@ import { incidentsOf } from '../../../../cluster/protocol/incidents.ts';
 import { problemKindOf, severities } from '../../../../cluster/protocol/problem-kinds.ts';
 
 export interface ShownProblem {
+  readonly reason: string;
   readonly subject: string;
   readonly message: string;
   /** Null for advice: nothing has broken. */
@@ -54,5 +55,18 @@ export function brokenNow(view: View): string[] {
   const down = view.applications.filter(
     (application) => application.status === 'Down' && !all.some((each) => each.application === application),
   );
-  return [...problems.flatMap(({ headline }) => headline ?? []), ...down.map(({ name }) => `${name} has no ready pod`)];
+  return [...headlinesOf(view, problems), ...down.map(({ name }) => `${name} has no ready pod`)];
+}
+
+/** Whether the status leaves out problems that no headline counts. */
+export const hasUncounted = (view: View): boolean =>
+  problemsOf(view).some(({ reason, subject }) => subject === 'more' && reason !== 'Unreachable');
+
+/** The status names only the first of many unreachable nodes, so those share one headline that counts them all. */
+function headlinesOf({ nodes }: View, problems: readonly ShownProblem[]): string[] {
+  const lost = problems.filter(({ reason }) => reason === 'Unreachable');
+  if (!lost.some(({ subject }) => subject === 'more')) return problems.flatMap(({ headline }) => headline ?? []);
+  const others = problems.filter((problem) => !lost.includes(problem));
+  const count = nodes.filter(({ status }) => status === 'Unreachable').length;
+  return [`${count} nodes are unreachable`, ...others.flatMap(({ headline }) => headline ?? [])];
 }

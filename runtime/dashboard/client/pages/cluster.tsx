@@ -3,7 +3,7 @@
 import type { VNode } from 'preact';
 import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
 import { byName, duration, plural } from '../data/format.ts';
-import { brokenNow } from '../data/problems.ts';
+import { brokenNow, hasUncounted } from '../data/problems.ts';
 import { href } from '../data/route.ts';
 import type { Dependency } from '../../../../cluster/protocol/dependencies.ts';
 import { sitesHeadline } from '../../../../cluster/protocol/sites.ts';
@@ -105,10 +105,11 @@ function Headline({ view, broken, outlook }: { view: View; broken: readonly stri
   );
 }
 
-function clusterVerdict({ quorum }: View, [first, ...others]: readonly string[], outlook: Verdict): Verdict {
-  if (!quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
+function clusterVerdict(view: View, [first, ...others]: readonly string[], outlook: Verdict): Verdict {
+  if (!view.quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
   if (first === undefined) return outlook;
-  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more problem')}`;
+  const over = hasUncounted(view) ? 'over ' : '';
+  const more = others.length === 0 ? '' : `, and ${over}${plural(others.length, 'more problem')}`;
   return ['bad', first + more, `${outlook[1]}. ${outlook[2]}`];
 }
 

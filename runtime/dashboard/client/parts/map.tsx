@@ -1,5 +1,5 @@
 // The cluster map: the voters on the replicated log, and the other nodes below them by zone. Nodes are sorted by
-// name, so an election moves nothing but the leader's badge.
+// name, so an election moves nothing but the leader's badge. Only a long map puts the nodes that aren't ready first.
 
 import type { ComponentChildren, VNode } from 'preact';
 import { capitalize, plural } from '../data/format.ts';
@@ -17,6 +17,8 @@ type Meanings = Partial<Record<Tone, string>>;
 /** Up to these sizes there is room for the pods' names. */
 export const roomyNodesMax = 12;
 const namedPodsMax = 10;
+/** More nodes don't fit on a screen. */
+const shortMapNodesMax = 100;
 
 /** A node of which only the name is known. */
 export const bareNode = (name: string): MapNode => ({ name, role: null, zone: '', status: '', tone: 'idle' });
@@ -35,10 +37,9 @@ export function ClusterMap({
   const podsOn = Map.groupBy(pods, ({ node }) => node);
   const isRoomy = nodes.length <= roomyNodesMax;
   const voters = nodes.filter(({ role }) => role === 'leader' || role === 'voter');
-  const zones = Map.groupBy(
-    nodes.filter((node) => !voters.includes(node)),
-    ({ zone }) => zone,
-  );
+  const others = nodes.filter((node) => !voters.includes(node));
+  if (nodes.length > shortMapNodesMax) others.sort((a, b) => Number(a.tone === 'good') - Number(b.tone === 'good'));
+  const zones = Map.groupBy(others, ({ zone }) => zone);
   const unscheduled = podsOn.get('') ?? [];
   const tiles = (group: readonly MapNode[]): VNode[] =>
     group.map((node) => (
