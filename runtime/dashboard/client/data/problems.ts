@@ -60,13 +60,17 @@ export function brokenNow(view: View): string[] {
 
 /** Whether the status leaves out problems that no headline counts. */
 export const hasUncounted = (view: View): boolean =>
-  problemsOf(view).some(({ reason, subject }) => subject === 'more' && reason !== 'Unreachable');
+  problemsOf(view).some(
+    ({ reason, subject }) =>
+      subject === 'more' && reason !== 'Unreachable' && problemKindOf(reason)?.severity !== 'advice',
+  );
 
 /** The status names only the first of many unreachable nodes, so those share one headline that counts them all. */
 function headlinesOf({ nodes }: View, problems: readonly ShownProblem[]): string[] {
   const lost = problems.filter(({ reason }) => reason === 'Unreachable');
   if (!lost.some(({ subject }) => subject === 'more')) return problems.flatMap(({ headline }) => headline ?? []);
   const others = problems.filter((problem) => !lost.includes(problem));
-  const count = nodes.filter(({ status }) => status === 'Unreachable').length;
+  // A suspected node has that problem too.
+  const count = nodes.filter(({ status }) => status === 'Unreachable' || status === 'Suspect').length;
   return [`${count} nodes are unreachable`, ...others.flatMap(({ headline }) => headline ?? [])];
 }

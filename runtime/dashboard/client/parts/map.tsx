@@ -38,8 +38,13 @@ export function ClusterMap({
   const isRoomy = nodes.length <= roomyNodesMax;
   const voters = nodes.filter(({ role }) => role === 'leader' || role === 'voter');
   const others = nodes.filter((node) => !voters.includes(node));
-  if (nodes.length > shortMapNodesMax) others.sort((a, b) => Number(a.tone === 'good') - Number(b.tone === 'good'));
-  const zones = Map.groupBy(others, ({ zone }) => zone);
+  const comesFirst = ({ tone, status }: MapNode): boolean =>
+    nodes.length > shortMapNodesMax && status !== '' && tone !== 'good';
+  const unready = others.filter(comesFirst);
+  const zones = Map.groupBy(
+    others.filter((node) => !comesFirst(node)),
+    ({ zone }) => zone,
+  );
   const unscheduled = podsOn.get('') ?? [];
   const tiles = (group: readonly MapNode[]): VNode[] =>
     group.map((node) => (
@@ -58,6 +63,12 @@ export function ClusterMap({
             </span>
           </h3>
           <ul class="nodes voters">{tiles(voters)}</ul>
+        </div>
+      )}
+      {unready.length > 0 && (
+        <div>
+          <h3>Not ready, or cordoned: {plural(unready.length, 'node')}</h3>
+          <ul class="nodes">{tiles(unready)}</ul>
         </div>
       )}
       {[...zones]

@@ -36,4 +36,16 @@ test('the count of other problems is only a lower bound once their list is short
   assert.ok(hasUncounted(viewOf({ lost: 0, crashing: 12 })));
 });
 
+test('nodes that are only suspected so far count as unreachable, as they do in the status', () => {
+  const view = viewOf({ lost: 300, crashing: 0 });
+  for (const node of view.nodes.slice(0, 200)) node.status = 'Suspect';
+  assert.equal(brokenNow(view), ['300 nodes are unreachable']);
+});
+
+test('shortened advice leaves the count exact', () => {
+  const view = viewOf({ lost: 0, crashing: 12 });
+  for (const id of view.cluster.problemIds) id.reason = 'SinglePointOfFailure';
+  assert.not(hasUncounted(view));
+});
+
 test.run();
