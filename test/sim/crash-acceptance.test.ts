@@ -36,6 +36,16 @@ async function damageAfterKill(scenario, phase, file) {
   return { ...damage, isAcceptedBy };
 }
 
+/** The bind mount at /own comes with two files, and that at /data with only placeholders. */
+function withFilledMount(start, usage = {}, mounts = []) {
+  const web = service(`${start}; ${serve()}`, { volumes: ['./data:/data', './own:/own', ...mounts] });
+  const scenario = project({ web }, { looks: ['web: cat /own/notes'], ...usage });
+  for (const name of ['data', 'own']) mkdirSync(join(scenario.compose, name));
+  for (const name of ['.gitkeep', '.keep']) writeFileSync(join(scenario.compose, 'data', name), '');
+  for (const name of ['notes', 'log']) writeFileSync(join(scenario.compose, 'own', name), 'milk\n');
+  return scenario;
+}
+
 onLinux('an accepted finding is a note, but needs the minimum, and hides no other', async () => {
   const accept = ['a is empty', 'never said'];
   const found = await search(app(rewrites('a'), { accept }), { triesMax: 12 });
@@ -119,22 +129,41 @@ onLinux('accepting the first start excuses no write that is lost afterwards', as
 });
 
 onLinux('accepting the first start excuses no damage to the data that a bind mount came with', async () => {
-  function projectOf(start) {
-    const scenario = project({ web: service(`${start}; ${serve()}`) }, { looks: ['web: cat /data/notes'] });
-    mkdirSync(join(scenario.compose, 'data'));
-    for (const name of ['notes', 'log']) writeFileSync(join(scenario.compose, 'data', name), 'milk\n');
-    return scenario;
-  }
-  const wipe = 'if [ -e one ] && [ ! -e two ]; then : >notes; save two 1; fi';
-  for (const start of [`${wipe}; ${halfSetUp}`, `${wipe}; [ -s notes ]; ${halfSetUp}`])
-    assert.not((await damageAfterKill(projectOf(start), 0, '/data/one')).isAcceptedBy('first start'));
-  const unseeded = projectOf(halfSetUp);
-  unseeded.crashStates.looks = ['web: echo /data/*'];
+  const wipe = 'if [ -e one ] && [ ! -e two ]; then : >/own/notes; save two 1; fi';
+  for (const start of [`${wipe}; ${halfSetUp}`, `${wipe}; [ -s /own/notes ]; ${halfSetUp}`])
+    assert.not((await damageAfterKill(withFilledMount(start), 0, '/data/one')).isAcceptedBy('first start'));
+  const unseeded = withFilledMount(halfSetUp, { looks: ['web: echo /data/*'] });
   assert.ok((await damageAfterKill(unseeded, 0, '/data/one')).isAcceptedBy('first start'));
-  const migrate = '[ -e done ] || { old=$(cat notes); echo $old >notes; sync notes; save done 1; }';
-  const scenario = projectOf(`echo start >>log; ${halfSetUp}; [ -e two ]; [ -s notes ]; ${migrate}`);
-  assert.not((await damageAfterKill(scenario, 0, '/data/notes')).isAcceptedBy('first start'));
+  const migrate = '[ -e done ] || { old=$(cat /own/notes); echo $old >/own/notes; sync; save done 1; }';
+  const scenario = withFilledMount(`${halfSetUp}; [ -e two ]; [ -s /own/notes ]; ${migrate}`);
+  assert.not((await damageAfterKill(scenario, 0, '/own/notes')).isAcceptedBy('first start'));
   assert.ok((await damageAfterKill(scenario, 0, '/data/one')).isAcceptedBy('first start'));
+});
+
+onLinux('accepting the first start excuses no torn file in a bind mount that came with files', async () => {
+  const indexes = (file) => `[ -e ${file} ] || echo 1 >${file}; [ -s ${file} ] || { echo error: bad index; exit 1; }`;
+  const found = await search(withFilledMount(indexes('/own/index'), { accept: ['first start'] }), { triesMax: 10 });
+  assert.equal([brief(found), found.verdict.exitCode], [['does not start, kill, /own/index'], 1]);
+  assert.match(
+    reportOf(found),
+    'covers no finding after the change to /own/index, since its bind mount came with files',
+  );
+
+  // No clean restart reads this file.
+  const record = '{ echo begin; sleep 1; echo end; } >>/own/log';
+  const appends = `case $(cat /own/log) in *begin) echo error: torn record; exit 1;; *milk) ${record};; esac`;
+  const torn = await damageAfterKill(withFilledMount(`[ -e done ] || { ${appends}; save done 1; }`), 0, '/own/log');
+  assert.equal(['first start', 'torn record'].map(torn.isAcceptedBy), [false, true]);
+
+  const copies = '[ -e key ] || echo 1 >key; [ -e /own/conf ] || cat key >/own/conf; [ -s /own/conf ]';
+  const copied = await damageAfterKill(withFilledMount(copies), 0, '/data/key');
+  assert.equal([copied.isAcceptedBy('first start'), copied.changedBoundFile], [false, '/own/conf']);
+
+  const behindOpenPort = withFilledMount(`[ -e key ] || echo 1 >key; httpd -p 80; sleep 10; ${copies}; ${wait}`);
+  assert.is((await damageAfterKill(behindOpenPort, 0, '/data/key')).changedBoundFile, '/own/conf');
+
+  const nested = withFilledMount(indexes('/own/db/index'), {}, ['./own/db:/own/db']);
+  assert.ok((await damageAfterKill(nested, 0, '/own/db/index')).isAcceptedBy('first start'));
 });
 
 onLinux('no text accepts lost data', async () => {

@@ -78,6 +78,8 @@ export interface Tally {
   /** The damage that isn't a finding, because it isn't required not to be, or by the text that accepts it. */
   readonly remarks: Map<Symptom, Remark>;
   readonly accepted: Map<string, Remark>;
+  /** Of the first damage that has one, whether or not it is a finding. */
+  changedBoundFile?: string | undefined;
 }
 
 /** The first example, and how many states have it. */
@@ -106,6 +108,7 @@ export function accountOf(trials: Trials | undefined, tally: Tally, obstacle: st
     notes: [
       ...acceptanceAdvice(course, tally),
       ...acceptanceNotes(course, tally),
+      ...filledMountNotes(tally),
       ...remarkNotes(tally),
       ...restartNotes(course, tally),
       ...watchNotes(trials),
@@ -177,6 +180,14 @@ function* acceptanceAdvice({ subject }: Course, { groups }: Tally): Generator<st
     yield "if a finding isn't yours to fix, as in a database's image, pass --accept with a part of what the program said";
   if (damages.some(({ isCuredByNewVolumes }) => isCuredByNewVolumes))
     yield `deleting the new volumes cures such a finding of the first start; to pass in spite of all those, add --accept '${wholeFirstStart}'`;
+}
+
+function filledMountNotes({ changedBoundFile: file }: Tally): string[] {
+  if (file === undefined) return [];
+  return [
+    `--accept '${wholeFirstStart}' covers no finding after the change to ${file}, since its bind mount came with files. ` +
+      'If that is only a log or a cache, mount a volume over its folder',
+  ];
 }
 
 function acceptanceNotes({ subject }: Course, { accepted }: Tally): string[] {

@@ -106,10 +106,10 @@ export class CrashSearch implements RunSource {
   #coverage: CoverageAccount | undefined;
   /** The listed states that have had their turn. */
   #reached = 0;
-  /** How many of them a pass needs. */
-  #wanted = 0;
-  /** Likewise, or 0 if it can't be reached. */
+  /** How many of them a pass needs. Infinite until they are listed. */
   #needed = Infinity;
+  /** False if a pass needs more states than can be listed, or if the recording lacks a phase. */
+  #canPass = true;
   #preparationMs = 0;
   /** Why no state could be tried. */
   #obstacle: string | undefined;
@@ -220,7 +220,7 @@ export class CrashSearch implements RunSource {
   }
 
   #awaitsVerdict(): boolean {
-    return this.#reached < this.#needed && this.#tally.groups.length === 0;
+    return this.#canPass && this.#reached < this.#needed && this.#tally.groups.length === 0;
   }
 
   #level(): Coverage {
@@ -248,7 +248,7 @@ export class CrashSearch implements RunSource {
   }
 
   #coverageOf({ states }: Plan, { count, course }: Trials, hidden: HiddenData, searchMs: number): CoverageAccount {
-    const needed = this.#wanted;
+    const needed = this.#needed;
     const level = this.#level();
     const reached = Math.min(this.#reached, needed);
     const unrecorded = course.subject.phases[course.phases.length]?.title;
@@ -267,8 +267,8 @@ export class CrashSearch implements RunSource {
     this.#tally.listed = plan.total;
     this.#tally.kinds = plan.kinds;
     const { phases, subject } = trials.course;
-    this.#wanted = plan.wanted;
-    this.#needed = plan.wanted <= plan.states.length && phases.length === subject.phases.length ? plan.wanted : 0;
+    this.#needed = plan.wanted;
+    this.#canPass = plan.wanted <= plan.states.length && phases.length === subject.phases.length;
     const taskOf = (listed: ListedState, index: number): Queued => {
       const { span: phase, count, loses, victim, restart } = listed;
       const mayBeBrief = index % statesPerWatch > 0 && this.#level() !== 'all';
@@ -311,7 +311,7 @@ export class CrashSearch implements RunSource {
     hidden: HiddenData,
     taskOf: (listed: ListedState, index: number) => Queued,
   ): void {
-    if (this.#needed === 0 || this.#tally.groups.length + this.#unexplained.length > 0) return;
+    if (!this.#canPass || this.#tally.groups.length + this.#unexplained.length > 0) return;
     const later = queue.splice(position + 1);
     const listedTasks = new Map(
       later.flatMap((task) => (task.listed === undefined ? [] : [[task.listed, task] as const])),
@@ -319,8 +319,7 @@ export class CrashSearch implements RunSource {
     const substitutes = hidden.substitutes([...listedTasks.keys()]);
     for (const state of substitutes) queue.push(listedTasks.get(state) ?? taskOf(state, 0));
     for (const task of later) if (task.listed === undefined || !substitutes.has(task.listed)) queue.push(task);
-    this.#wanted += substitutes.size;
-    this.#needed = this.#wanted;
+    this.#needed += substitutes.size;
   }
 
   /** Handles one task after the other while the budget lasts. `handle` may add later ones. */
@@ -375,6 +374,7 @@ export class CrashSearch implements RunSource {
     const { damage } = tried;
     if (!tried.isBroken) for (const uid of tried.trial?.restarted ?? []) this.#tally.restarted.add(uid);
     if (damage === undefined) return;
+    this.#tally.changedBoundFile ??= damage.changedBoundFile;
     if (tried.isBroken) return void this.#unexplained.push(tried);
     const remark = { states: 1, unchecked: Number(hidesData(damage)), damage, crash: crashText(course, tried.crash) };
     const acceptance = acceptanceOf(course, damage);
@@ -474,7 +474,7 @@ export class CrashSearch implements RunSource {
     const counts = `${covered} of ${listed} covered in ${counted(this.#trials?.count ?? 0, 'restart')}, ${found} found`;
     const isOvertime = performance.now() > this.#setup.deadlineMs && !isOver(this.#budget);
     const reason = isOvertime ? '; going on until it has a verdict' : '';
-    const isShort = found === 0 && this.#reached < this.#needed && this.#needed < Infinity;
+    const isShort = found === 0 && this.#awaitsVerdict() && this.#needed < Infinity;
     const goal = isShort ? `, a pass needs ${this.#needed}` : '';
     this.#setup.onProgress?.(`crash states: ${this.#trials === undefined ? this.#stage : counts}${goal}${reason}`);
   }

@@ -1,8 +1,11 @@
 // Which damage a user has accepted. A text excuses only an open failure, and never lost or wrong data.
 
+import { changeOf } from '../../../programs/crashes/operations.ts';
 import type { Operation } from '../../../programs/crashes/operations.ts';
+import type { FileChange } from '../../../programs/kernel/disk-events.ts';
 import type { Course, PlayedPhase } from './course.ts';
 import { hostVolume } from './mounts.ts';
+import type { MountSource } from './mounts.ts';
 import type { Crash, Damage } from './trial.ts';
 
 /** Among the accepted texts, this one stands for all that new volumes cure, whatever the programs say. */
@@ -26,33 +29,36 @@ export const isRefusal = ({ symptom, followsWrite }: Damage): boolean =>
 export const hidesData = ({ symptom, followsWrite }: Damage): boolean =>
   (symptom === 'does not start' && !followsWrite) || symptom === 'does not answer';
 
-/** Whether no data is at stake: no step has succeeded yet, and the bind mounts still have what they came with. */
-export function isCuredByNewVolumes(
-  { operations, phases }: Course,
+/**
+ * Deleting the new volumes cures the damage if no step has succeeded yet, and no program has changed a bind mount that
+ * came with files. Even a new file or an append may stay torn there.
+ */
+export function cureOf(
+  course: Course,
   crash: Crash,
   recovery: readonly Operation[],
   damage: Damage,
-): boolean {
-  if (crash.phase > 0 || damage.followsWrite) return false;
-  const { from } = phases[0] as PlayedPhase;
-  const filling = operations.slice(0, from).filter(({ volume }) => volume === hostVolume);
-  const first = operations.slice(from, (crash.earlier ?? crash).count);
+): Pick<Damage, 'isCuredByNewVolumes' | 'changedBoundFile'> {
+  if (crash.phase > 0 || damage.followsWrite) return { isCuredByNewVolumes: false };
+  const first = course.operations.slice((course.phases[0] as PlayedPhase).from, (crash.earlier ?? crash).count);
   const second = crash.earlier === undefined ? [] : crash.operations.slice(0, crash.count);
-  return ![...first, ...second, ...recovery].some(changesAnyOf(filling, isRefusal(damage)));
+  const change = changeOf([...first, ...second, ...recovery].find((each) => changesFilledMount(course, each)));
+  if (change === undefined) return { isCuredByNewVolumes: true };
+  return { isCuredByNewVolumes: false, changedBoundFile: change.to ?? change.path };
 }
 
-/** An append, as to a log, takes nothing away, but it may be what makes the data wrong. */
-function changesAnyOf(filling: readonly Operation[], allowsAppends: boolean): (operation: Operation) => boolean {
-  const sizes = new Map<number, number>();
-  const names = new Set<string>();
-  for (const each of filling) {
-    if (each.kind === 'inode' && each.data !== undefined)
-      sizes.set(each.inode, allowsAppends ? each.data.length : Infinity);
-    if (each.kind === 'stored') names.add(`${each.name[0]}/${each.name[1]}`);
-  }
-  return (operation) => {
-    if (operation.volume !== hostVolume) return false;
-    if (operation.kind === 'data') return operation.offset < (sizes.get(operation.inode) ?? 0);
-    return operation.kind === 'names' && operation.names.some(([folder, name]) => names.has(`${folder}/${name}`));
-  };
+function changesFilledMount(course: Course, operation: Operation): boolean {
+  const change = changeOf(operation);
+  if (change === undefined || operation.volume !== hostVolume) return false;
+  const source = mountOf(course, change);
+  return source === undefined || course.subject.folders.cameWithFiles(source);
+}
+
+/** The innermost, since an empty data folder may be mounted inside the project's own. */
+function mountOf({ phases }: Course, { pod, path }: FileChange): MountSource | undefined {
+  const { pods } = (phases[0] as PlayedPhase).project;
+  const containers = pods.find((each) => each.pod.metadata.uid === pod.uid)?.containers ?? [];
+  const mounts = containers.flatMap(({ sources }) => [...sources]);
+  const around = mounts.filter(([target]) => `${path}/`.startsWith(`${target}/`));
+  return around.sort(([a], [b]) => b.length - a.length)[0]?.[1];
 }

@@ -1,6 +1,7 @@
 // What the containers of one host mount. Claims and the host's folders outlive a crash. A pod's scratch space
 // doesn't, and a container's own files do only on Docker.
 
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expand } from '../../../../actors/agents/pod/env.ts';
 import { wantedVolume } from '../../../../actors/agents/pod/volumes/wanted.ts';
@@ -86,6 +87,7 @@ function sourceOf(pod: Pod, volume: PodVolume, state: State, inner: string[], is
 export class HostFolders {
   readonly #mounted: readonly (MountSource & { kind: 'host' })[];
   readonly #hasRealFiles: boolean;
+  readonly #filledPaths = new Set<string>();
   readonly #constant = new Volume({ nowMs: () => 0, model: 'ext4', capacityBytes: Infinity, writeBack: null });
 
   /** With `hasRealFiles`, they begin as copies of this computer's, as under Docker. */
@@ -96,8 +98,16 @@ export class HostFolders {
 
   /** Call it once, on new volumes. */
   fill(volumes: Volumes): void {
-    for (const { inner } of this.#hasRealFiles ? this.#mounted : [])
-      copyBindSource(this.volumeOf(inner, volumes), `/${inner.join('/')}`);
+    for (const source of this.#hasRealFiles ? this.#mounted : []) {
+      const path = hostPathOf(source);
+      copyBindSource(this.volumeOf(source.inner, volumes), path);
+      if (hasContents(path)) this.#filledPaths.add(path);
+    }
+  }
+
+  /** Whether `fill` has found files there. A user can't delete such a folder to start afresh. */
+  cameWithFiles(source: MountSource): boolean {
+    return source.kind === 'host' && this.#filledPaths.has(hostPathOf(source));
   }
 
   volumeOf(path: readonly string[], volumes: Volumes): Volume {
@@ -107,6 +117,14 @@ export class HostFolders {
     return isWritten ? volumes.get(hostVolume) : this.#constant;
   }
 }
+
+const hostPathOf = ({ inner }: MountSource): string => `/${inner.join('/')}`;
+
+/** They only make Git keep an empty folder. */
+const placeholders = new Set(['.gitkeep', '.gitignore', '.keep']);
+
+export const hasContents = (path: string): boolean =>
+  existsSync(path) && (!statSync(path).isDirectory() || readdirSync(path).some((name) => !placeholders.has(name)));
 
 export interface Storage {
   readonly volumes: Volumes;

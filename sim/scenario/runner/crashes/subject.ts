@@ -1,6 +1,6 @@
 // What a search for crash states tests: a project, the phases that it goes through, and the looks at its data.
 
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { present } from '../../../../cluster/assert.ts';
 import { listAt, textAt, withAt } from '../../../../cluster/objects/fields.ts';
@@ -16,7 +16,7 @@ import { namespaceOf, templateOf } from '../../surroundings/objects.ts';
 import { withImagesIf } from '../run-images.ts';
 import { checkAction } from './actions.ts';
 import type { Action } from './actions.ts';
-import { HostFolders, isLasting } from './mounts.ts';
+import { hasContents, HostFolders, isLasting } from './mounts.ts';
 import type { MountSource } from './mounts.ts';
 import { planProject } from './project.ts';
 import type { Project } from './project.ts';
@@ -142,6 +142,3 @@ function onSameData(manifest: Manifest, { project: next }: Scenario, first: Scen
   const volumes = listAt(object, 'spec.template.spec.volumes').map(moved);
   return { ...manifest, object: volumes.length === 0 ? object : withAt(object, 'spec.template.spec.volumes', volumes) };
 }
-
-const hasContents = (path: string): boolean =>
-  existsSync(path) && (!statSync(path).isDirectory() || readdirSync(path).some((name) => !name.startsWith('.git')));

@@ -8,7 +8,7 @@ import { Volumes } from '../../../programs/crashes/volumes.ts';
 import type { LostChange } from '../../../programs/kernel/disk-events.ts';
 import { PollingLoops } from '../../../programs/kernel/polling.ts';
 import type { PrintedLine } from '../../../world/pods.ts';
-import { acceptanceOf, isCuredByNewVolumes } from './acceptance.ts';
+import { acceptanceOf, cureOf } from './acceptance.ts';
 import type { Outcome } from './actions.ts';
 import {
   allLooks,
@@ -81,6 +81,8 @@ export interface Damage {
   /** It showed only after a step had succeeded on the recovered application. */
   readonly followsWrite?: boolean;
   readonly isCuredByNewVolumes?: boolean;
+  /** New volumes would cure it, but for the change to this file of a bind mount that came with files. */
+  readonly changedBoundFile?: string;
 }
 
 export interface Trial {
@@ -189,18 +191,22 @@ export function tryState(
 ): Promise<Trial> {
   const { project } = phaseOf(course, remains.crash);
   return withRecovery(course, remains, observer, async (session, volumes) => {
-    const { operations: recovery } = volumes.record();
+    const { operations } = volumes.record();
     const atBoot = await session.boot(project, course.habits.get(project));
-    volumes.recording = undefined;
+    const recovery = [...operations];
     const { services } = session;
     let trouble = atBoot ?? (await services.stayUp(crashLimits.steadyMs, crashLimits.settleMs));
     const isBrief = trouble === undefined && mayBeBrief && course.watching === 'costly';
     if (!isBrief && course.watching !== 'useless') trouble ??= await services.watch(crashLimits.watchMs);
+    volumes.recording = undefined;
     const restarted = services.restarted();
     const found = trouble === undefined ? await judge(course, remains, session) : notStarted(trouble);
     const logged = found && found.symptom !== 'does not start' && (found.logged ?? session.complaint(course.lines));
-    const isCured = found !== undefined && isCuredByNewVolumes(course, remains.crash, recovery, found);
-    const damage = found && { ...found, ...(logged && { logged }), isCuredByNewVolumes: isCured };
+    const damage = found && {
+      ...found,
+      ...(logged && { logged }),
+      ...cureOf(course, remains.crash, operations, found),
+    };
     const { host } = session;
     return { damage, recovery, isBrief, restarted, lines: session.lines(), endMs: host.nowMs(), hash: host.hash() };
   });
