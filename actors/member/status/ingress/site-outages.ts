@@ -34,8 +34,8 @@ interface Knowledge {
   readonly lostNodes: ReadonlySet<string>;
   /** The time without a leader, during which no lease can have been renewed. */
   readonly leaderlessMs: number;
-  /** The claims, as `namespace/name`, whose replicated volume takes no writes. */
-  readonly stuckClaims: ReadonlySet<string | null>;
+  /** By namespace, the ready pods with a replicated volume that takes no writes. */
+  readonly stuckPods: ReadonlyMap<string, readonly Pod[]>;
 }
 
 type RouteHealth = 'serving' | 'stopped' | 'failing';
@@ -48,11 +48,7 @@ export function withSiteOutages(status: PeerStatus, state: State): PeerStatus {
     lostNodes: new Set(lost.map(({ name }) => name)),
     // If the peer has heard from no leader since it started, assume that every lease has expired.
     leaderlessMs: status.leaderlessMs ?? Infinity,
-    stuckClaims: new Set(
-      allVolumeHealth(state)
-        .filter(({ health }) => health !== 'Healthy' && health !== 'Degraded')
-        .map(({ claim }) => claim),
-    ),
+    stuckPods: findStuckPods(state),
   };
   const hasProxy = readyProxies(state, 'web').some(({ node }) => !known.lostNodes.has(node));
   const domains = status.domains.map((domain) => {
@@ -61,6 +57,20 @@ export function withSiteOutages(status: PeerStatus, state: State): PeerStatus {
     return outage === null ? current : { ...current, outage };
   });
   return { ...status, domains };
+}
+
+function findStuckPods(state: State): Knowledge['stuckPods'] {
+  const claims = new Set(
+    allVolumeHealth(state)
+      .filter(({ health }) => health !== 'Healthy' && health !== 'Degraded')
+      .flatMap(({ claim }) => claim ?? []),
+  );
+  const namespaces = new Set(claims.values().map((claim) => claim.slice(0, claim.indexOf('/'))));
+  const stuckIn = (namespace: string): Pod[] =>
+    list<Pod>(state, resources.pods, namespace)
+      .filter((pod) => isActive(pod) && isReady(pod))
+      .filter((pod) => claimNamesOf(pod).some((name) => claims.has(`${namespace}/${name}`)));
+  return new Map(namespaces.values().map((namespace) => [namespace, stuckIn(namespace)]));
 }
 
 /** The leader's last visits say nothing about nodes and pods that have been lost since. */
@@ -129,18 +139,17 @@ function lacksProjectService(known: Knowledge, ingress: KubeObject): boolean {
  * Whether a pod behind the route, or any service of its project, has a volume that takes no writes. Such a pod usually
  * still passes its probes.
  */
-function usesStuckClaim({ state, stuckClaims }: Knowledge, route: Domain['routes'][number]): boolean {
-  if (stuckClaims.size === 0) return false;
+function usesStuckClaim({ state, stuckPods }: Knowledge, route: Domain['routes'][number]): boolean {
   const { namespace = '' } = route.ingress.metadata;
+  const stuck = stuckPods.get(namespace);
+  if (stuck === undefined) return false;
   const service = backendOf(state, namespace, route);
   const selector = typeof service === 'string' ? {} : (service.spec.selector ?? {});
   const isProject = composeServiceOf(route.ingress) !== undefined;
   const servesSite = (pod: Pod): boolean =>
     (isProject && composeServiceOf(pod) !== undefined) ||
     (Object.keys(selector).length > 0 && matchesLabels(selector, pod.metadata.labels));
-  return list<Pod>(state, resources.pods, namespace)
-    .filter((pod) => isActive(pod) && isReady(pod) && servesSite(pod))
-    .some((pod) => claimNamesOf(pod).some((name) => stuckClaims.has(`${namespace}/${name}`)));
+  return stuck.some(servesSite);
 }
 
 function isGone({ state, lostNodes, leaderlessMs }: Knowledge, { metadata, spec }: Pod): boolean {
