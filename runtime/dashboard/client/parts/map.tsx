@@ -3,6 +3,7 @@
 
 import type { ComponentChildren, VNode } from 'preact';
 import { capitalize, plural } from '../data/format.ts';
+import { sectionsOf } from '../data/map-sections.ts';
 import { href } from '../data/route.ts';
 import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
 import { Status } from './layout.tsx';
@@ -38,13 +39,6 @@ export function ClusterMap({
   const isRoomy = nodes.length <= roomyNodesMax;
   const voters = nodes.filter(({ role }) => role === 'leader' || role === 'voter');
   const others = nodes.filter((node) => !voters.includes(node));
-  const comesFirst = ({ tone, status }: MapNode): boolean =>
-    nodes.length > shortMapNodesMax && status !== '' && tone !== 'good';
-  const unready = others.filter(comesFirst);
-  const zones = Map.groupBy(
-    others.filter((node) => !comesFirst(node)),
-    ({ zone }) => zone,
-  );
   const unscheduled = podsOn.get('') ?? [];
   const tiles = (group: readonly MapNode[]): VNode[] =>
     group.map((node) => (
@@ -65,26 +59,12 @@ export function ClusterMap({
           <ul class="nodes voters">{tiles(voters)}</ul>
         </div>
       )}
-      {unready.length > 0 && (
-        <div>
-          <h3>Not ready, or cordoned: {plural(unready.length, 'node')}</h3>
-          <ul class="nodes">{tiles(unready)}</ul>
+      {sectionsOf(others, nodes.length > shortMapNodesMax).map(({ key, title, group }) => (
+        <div key={key}>
+          <h3>{title}</h3>
+          <ul class="nodes">{tiles(group)}</ul>
         </div>
-      )}
-      {[...zones]
-        .sort(([a], [b]) => a.localeCompare(b))
-        .map(([zone, group]) => (
-          <div key={zone}>
-            <h3>
-              {zone !== '' && `Zone ${zone} · `}
-              {plural(
-                group.length,
-                new Set(group.map(({ role }) => role)).size === 1 ? (group[0]?.role ?? 'node') : 'node',
-              )}
-            </h3>
-            <ul class="nodes">{tiles(group)}</ul>
-          </div>
-        ))}
+      ))}
       {unscheduled.length > 0 && (
         <div class="unscheduled">
           <h3>Waiting for a node</h3>
