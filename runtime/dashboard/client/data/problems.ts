@@ -67,10 +67,11 @@ export const hasUncounted = (view: View): boolean =>
 
 /** The status names only the first of many unreachable nodes, so those share one headline that counts them all. */
 function headlinesOf({ nodes }: View, problems: readonly ShownProblem[]): string[] {
-  const lost = problems.filter(({ reason }) => reason === 'Unreachable');
-  if (!lost.some(({ subject }) => subject === 'more')) return problems.flatMap(({ headline }) => headline ?? []);
-  const others = problems.filter((problem) => !lost.includes(problem));
+  const areMany = problems.some(({ reason, subject }) => reason === 'Unreachable' && subject === 'more');
+  const named = areMany ? problems.filter(({ reason }) => reason !== 'Unreachable') : problems;
+  const headlines = named.flatMap(({ headline }) => headline ?? []);
+  if (!areMany) return headlines;
   // A suspected node has that problem too.
   const count = nodes.filter(({ status }) => status === 'Unreachable' || status === 'Suspect').length;
-  return [`${count} nodes are unreachable`, ...others.flatMap(({ headline }) => headline ?? [])];
+  return [`${count} nodes are unreachable`, ...headlines];
 }
