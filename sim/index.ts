@@ -2,7 +2,7 @@
 
 export { BadInput } from './world/artefact.ts';
 export { scenarioCsv, scenarioPage, scenarioText } from './scenario/output/scenario.ts';
-export type { Check, ClusterView, ObjectQuery } from './scenario/runner/expectations.ts';
+export type { Check, ClusterView, ObjectQuery } from './scenario/runner/judging/expectations.ts';
 export type {
   ApplicationResult,
   AssertionHit,
@@ -27,8 +27,8 @@ export type {
   TrafficResult,
   Unready,
 } from './scenario/runner/result.ts';
-export { judgeProperties } from './scenario/runner/properties.ts';
-export type { Property, PropertyTable } from './scenario/runner/properties.ts';
+export { judgeProperties } from './scenario/runner/judging/properties.ts';
+export type { Property, PropertyTable } from './scenario/runner/judging/properties.ts';
 export { checkLinearizable } from './scenario/linearizability.ts';
 export type { Timed as TimedOperation, Verdict as LinearizabilityVerdict } from './world/check/api/linearizability.ts';
 export type { OutputCheck } from './scenario/output-check.ts';
@@ -40,8 +40,8 @@ export { findCapacity } from './scenario/runner/capacity.ts';
 export type { Capacity, CapacityOptions } from './scenario/runner/capacity.ts';
 export { runScenario } from './scenario/runner/run.ts';
 export type { RunOptions } from './scenario/runner/run.ts';
-export { onStateChange } from './scenario/runner/actors.ts';
-export type { Inspect, InspectionContext, StateChange } from './scenario/runner/actors.ts';
+export { onStateChange } from './scenario/runner/simulated/actors.ts';
+export type { Inspect, InspectionContext, StateChange } from './scenario/runner/simulated/actors.ts';
 export type { ScenarioSource } from './scenario/load.ts';
 export { scenarioJsonSchema } from './scenario/schema.ts';
 export { rehearsalCsv, rehearsalPage, rehearsalText } from './rehearse/output.ts';

@@ -2,8 +2,8 @@
 
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../cluster/error-message.ts';
-import { guardInspect, onStateChange } from '../scenario/runner/actors.ts';
-import type { Inspect } from '../scenario/runner/actors.ts';
+import { guardInspect, onStateChange } from '../scenario/runner/simulated/actors.ts';
+import type { Inspect } from '../scenario/runner/simulated/actors.ts';
 import { BadInput } from '../world/artefact.ts';
 
 /** Lines per write. A system call for each line would slow the run down. */

@@ -20,7 +20,7 @@ import { plural, printable } from '../scenario/output/table.ts';
 import { interruptedJunit } from '../scenario/output/verdict.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions } from '../scenario/runner/open.ts';
-import { hasAssertions } from '../scenario/runner/properties.ts';
+import { hasAssertions } from '../scenario/runner/judging/properties.ts';
 import type { ScenarioInput } from '../scenario/schema.ts';
 import { chooseNodes } from '../scenario/surroundings/nodes.ts';
 import { positiveDuration } from '../scenario/values.ts';

@@ -1,6 +1,6 @@
 // Runs one fault plan in this process, for `sim run` and `sim replay`.
 
-import type { Inspect } from '../scenario/runner/actors.ts';
+import type { Inspect } from '../scenario/runner/simulated/actors.ts';
 import { runPlan } from '../swarm/run.ts';
 import type { RunOptions, RunResult } from '../swarm/run.ts';
 import type { Recipe } from '../world/artefact.ts';

@@ -4,7 +4,7 @@ import type { Verdict } from '../scenario/examine/examination.ts';
 import { propertyLines } from '../scenario/output/properties.ts';
 import { reportText, scenarioCsv } from '../scenario/output/scenario.ts';
 import { printable } from '../scenario/output/table.ts';
-import { hasAssertions } from '../scenario/runner/properties.ts';
+import { hasAssertions } from '../scenario/runner/judging/properties.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
 import type { OutputFlags } from './outputs.ts';
 

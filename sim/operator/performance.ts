@@ -1,11 +1,11 @@
 // Carries out a stage's action, and follows the waits that belong to it.
 
-import type { Cluster } from '../scenario/runner/cluster.ts';
-import { createInjector } from '../scenario/runner/inject.ts';
-import { startStep } from '../scenario/runner/steps.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
+import { createInjector } from '../scenario/runner/faults/inject.ts';
+import { startStep } from '../scenario/runner/steps/steps.ts';
 import { waitingReason } from '../scenario/runner/wait.ts';
 import type { TimedFault } from '../scenario/faults.ts';
-import { strike } from '../scenario/runner/strike.ts';
+import { strike } from '../scenario/runner/faults/strike.ts';
 import type { Stage } from './stages.ts';
 
 export interface Performance {

@@ -2,7 +2,7 @@
 
 import type { UserInfo } from '../../cluster/protocol/request.ts';
 import type { ProgramSpec, Scenario } from '../scenario/load.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import type { Credentials } from '../serve/credentials.ts';
 import type { Baseline } from './baseline.ts';
 import type { OperatorFault, Run } from './records.ts';

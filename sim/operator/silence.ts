@@ -6,7 +6,7 @@ import { resources } from '../../cluster/objects/objects.ts';
 import { isEnded, isTerminating } from '../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { list } from '../../cluster/state/query.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import { listApplications } from '../scenario/runner/applications.ts';
 import { longestDelayMs } from '../scenario/runner/setup.ts';
 import { operatorLimits } from '../serve/limits.ts';

@@ -5,7 +5,7 @@ import { drawForStep, expandFaults } from '../scenario/faults.ts';
 import type { TimedFault } from '../scenario/faults.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { describeStep } from '../scenario/steps.ts';
-import type { UserStep } from '../scenario/runner/steps.ts';
+import type { UserStep } from '../scenario/runner/steps/steps.ts';
 import type { Wait } from '../scenario/wait.ts';
 import { operatorLimits } from '../serve/limits.ts';
 

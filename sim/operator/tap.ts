@@ -15,7 +15,7 @@ import { isProblem, problem, problemResponse } from '../../cluster/protocol/stat
 import type { State } from '../../cluster/state/state.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { changesSince } from '../../cluster/state/watch.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import type { Handler } from '../serve/gateway.ts';
 import type { RefusalCode } from './records.ts';
 

@@ -1,9 +1,9 @@
 // One run: takes the operator through the scenario's stages on a new cluster, with at most one fault.
 
 import { basename, join } from 'node:path';
-import { writeManifest } from '../scenario/runner/apply.ts';
-import { watchExpectation } from '../scenario/runner/expectations.ts';
-import { startMeasuring } from '../scenario/runner/measure.ts';
+import { writeManifest } from '../scenario/runner/manifests/apply.ts';
+import { watchExpectation } from '../scenario/runner/judging/expectations.ts';
+import { startMeasuring } from '../scenario/runner/judging/measure.ts';
 import { saveKubeconfig } from '../serve/credentials.ts';
 import { openGateway } from '../serve/gateway.ts';
 import { operatorLimits } from '../serve/limits.ts';

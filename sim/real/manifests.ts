@@ -6,7 +6,7 @@ import { builtinImages } from '../../runtime/engines/images/archive.ts';
 import type { Kind } from '../../sdk/client.ts';
 import type { Scenario } from '../scenario/load.ts';
 import type { Manifest } from '../scenario/manifests.ts';
-import { allManifests, usedImages } from '../scenario/runner/used-images.ts';
+import { allManifests, usedImages } from '../scenario/runner/images/used-images.ts';
 import { claimsOf } from '../scenario/surroundings/objects.ts';
 import { containerPaths } from '../scenario/image-names.ts';
 import { BadInput } from '../world/artefact.ts';

@@ -11,7 +11,7 @@ import type { Scenario } from '../scenario/load.ts';
 import { hostnameLabel, isWitness, isWorker, reservedLabels } from '../scenario/nodes.ts';
 import type { ScenarioNode } from '../scenario/nodes.ts';
 import { isPodTarget } from '../scenario/pod-target.ts';
-import { allManifests } from '../scenario/runner/used-images.ts';
+import { allManifests } from '../scenario/runner/images/used-images.ts';
 import { hiddenLibrary, sdkFiles, sdkVariables } from '../world/antithesis/environment.ts';
 import { allFaults } from './all-faults.ts';
 import { imagesOf, usesReplication, withTag } from './manifests.ts';

@@ -11,7 +11,7 @@ import type { Scenario } from '../scenario/load.ts';
 import type { NamedOutputCheck } from '../scenario/output-check.ts';
 import { printable } from '../scenario/output/table.ts';
 import { unreadyWarnings } from '../scenario/runner/applications.ts';
-import { retrying } from '../scenario/runner/apply.ts';
+import { retrying } from '../scenario/runner/manifests/apply.ts';
 import { play } from '../scenario/runner/play.ts';
 import { displayName, toSeconds } from '../scenario/runner/result.ts';
 import type { OutputLine, ScenarioResult } from '../scenario/runner/result.ts';

@@ -5,15 +5,15 @@ import type { ApiRequest, ApiResponse } from '../../cluster/protocol/request.ts'
 import { failure } from '../../cluster/protocol/status.ts';
 import { rfc3339 } from '../../cluster/objects/values/time.ts';
 import { BadInput } from '../world/artefact.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
-import { createInjector } from '../scenario/runner/inject.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
+import { createInjector } from '../scenario/runner/faults/inject.ts';
 import { expandFaults, faultRule, targetError } from '../scenario/faults.ts';
 import { check, locator } from '../scenario/file.ts';
 import { isPodTarget } from '../scenario/pod-target.ts';
 import { positiveDuration } from '../scenario/values.ts';
 import { serveLimits } from './limits.ts';
 import type { Pace } from './pace.ts';
-import { strike } from '../scenario/runner/strike.ts';
+import { strike } from '../scenario/runner/faults/strike.ts';
 
 export const controlPrefix = '/shoal/v1/sim/';
 

@@ -6,7 +6,7 @@ import { problem, problemResponse } from '../../cluster/protocol/status.ts';
 import { createClients } from '../../runtime/api/http/server.ts';
 import { freePort } from '../../runtime/host/free-port.ts';
 import { BadInput } from '../world/artefact.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import type { Credentials } from './credentials.ts';
 import type { Pace } from './pace.ts';
 

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import { shellWord } from '../../cluster/shell-word.ts';
 import { BadInput } from '../world/artefact.ts';
-import type { Cluster } from '../scenario/runner/cluster.ts';
+import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import { setupWarnings } from '../scenario/runner/run.ts';
 import { settle } from '../scenario/runner/setup.ts';
 import { playTimeline } from '../scenario/runner/timeline.ts';

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runScenario } from '../../sim/index.ts';
-import { failuresOf } from '../../sim/scenario/runner/failures.ts';
+import { failuresOf } from '../../sim/scenario/runner/judging/failures.ts';
 import { shrinkScenario } from '../../sim/scenario/examine/shrink.ts';
 import { asWritten, loadScenario } from '../../sim/scenario/load.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';

@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { explore } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { optionalChaosKinds, usualChaosKinds } from '../../sim/scenario/chaos-kinds.ts';
-import { withDrawnFaults } from '../../sim/scenario/runner/drawn-faults.ts';
+import { withDrawnFaults } from '../../sim/scenario/runner/faults/drawn-faults.ts';
 import { chaosMoves } from '../../sim/scenario/explore/chaos-plans.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { explorationText } from '../../sim/scenario/output/exploration.ts';

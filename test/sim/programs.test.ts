@@ -10,9 +10,9 @@ import * as assert from 'uvu/assert';
 import { BadInput, runScenario } from '../../sim/index.ts';
 import { startThread } from '../../sim/programs/bindings/thread.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
-import { applyManifests } from '../../sim/scenario/runner/apply.ts';
-import { withCluster } from '../../sim/scenario/runner/cluster.ts';
-import { checkBindings } from '../../sim/scenario/runner/node-check.ts';
+import { applyManifests } from '../../sim/scenario/runner/manifests/apply.ts';
+import { withCluster } from '../../sim/scenario/runner/simulated/cluster.ts';
+import { checkBindings } from '../../sim/scenario/runner/simulated/node-check.ts';
 import { prepareNodes } from '../../sim/scenario/runner/setup.ts';
 import { hasNpmRegistry } from '../e2e/npm-registry.ts';
 

@@ -12,8 +12,8 @@ import { verdict } from '../../sim/rehearse/report.ts';
 import { fromScenario } from '../../sim/rehearse/sources.ts';
 import { withRestored } from '../../sim/rehearse/restore.ts';
 import { runTrial } from '../../sim/rehearse/trial.ts';
-import { createInjector } from '../../sim/scenario/runner/inject.ts';
-import { startMeasuring } from '../../sim/scenario/runner/measure.ts';
+import { createInjector } from '../../sim/scenario/runner/faults/inject.ts';
+import { startMeasuring } from '../../sim/scenario/runner/judging/measure.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { budget, on, workload } from './manifests.ts';
 

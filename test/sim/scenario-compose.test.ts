@@ -11,7 +11,7 @@ import * as assert from 'uvu/assert';
 import { stringify } from 'yaml';
 import { layerArchive } from '../../runtime/engines/images/archive.ts';
 import { imagesOf } from '../../sim/real/manifests.ts';
-import { withSeeds } from '../../sim/scenario/runner/used-images.ts';
+import { withSeeds } from '../../sim/scenario/runner/images/used-images.ts';
 import { asWritten, loadScenario, loadVariant } from '../../sim/scenario/load.ts';
 import { scenarioYaml } from '../../sim/scenario/output/yaml.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';

@@ -11,7 +11,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { createRandom } from '../../cluster/random.ts';
 import { BadInput, runScenario, scenarioCsv, scenarioJsonSchema, scenarioPage, scenarioText } from '../../sim/index.ts';
-import { createTally } from '../../sim/scenario/runner/tally.ts';
+import { createTally } from '../../sim/scenario/runner/judging/tally.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { budget, on, workload } from './manifests.ts';
 

@@ -6,9 +6,9 @@ import { isActive } from '../../cluster/objects/kinds/pod-state.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
-import { withCluster } from '../../sim/scenario/runner/cluster.ts';
-import { enforceMemory } from '../../sim/scenario/runner/memory.ts';
-import { watchRest } from '../../sim/scenario/runner/rest.ts';
+import { withCluster } from '../../sim/scenario/runner/simulated/cluster.ts';
+import { enforceMemory } from '../../sim/scenario/runner/simulated/memory.ts';
+import { watchRest } from '../../sim/scenario/runner/simulated/rest.ts';
 import { prepareNodes } from '../../sim/scenario/runner/setup.ts';
 
 export function service(name, mib, container = {}) {

@@ -16,7 +16,7 @@ import { place } from '../../../cluster/state/indexes.ts';
 import { defaultServiceCidr, emptyContents } from '../../../cluster/state/state.ts';
 import { ofKind } from '../copy/types.ts';
 import type { Snapshot } from '../copy/types.ts';
-import { blamesMissingClass } from '../../scenario/runner/obstacles.ts';
+import { blamesMissingClass } from '../../scenario/runner/manifests/obstacles.ts';
 
 /** Returns the pod as it would be stored, or why it is refused. */
 export type Admit = (pod: Pod) => Pod | string;

@@ -9,7 +9,7 @@ import { shortPath } from '../copy/types.ts';
 import type { App } from './model.ts';
 import type { Hold, Replica, Run } from './run.ts';
 import { canReach, volumesOf } from './volumes.ts';
-import { blamesAntiAffinity, blamesLackOf } from '../../scenario/runner/obstacles.ts';
+import { blamesAntiAffinity, blamesLackOf } from '../../scenario/runner/manifests/obstacles.ts';
 
 export type Finding = readonly [Obstacle, string];
 

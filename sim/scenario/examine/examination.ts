@@ -4,11 +4,11 @@
 import { messageOf } from '../../../sdk/environment.ts';
 import type { BadInput } from '../../world/artefact.ts';
 import type { Scenario } from '../load.ts';
-import { withDrawnFaults } from '../runner/drawn-faults.ts';
-import { failuresOf, mainFailureOf } from '../runner/failures.ts';
-import type { Failure } from '../runner/failures.ts';
-import { PropertyTally } from '../runner/properties.ts';
-import type { PropertyTable } from '../runner/properties.ts';
+import { withDrawnFaults } from '../runner/faults/drawn-faults.ts';
+import { failuresOf, mainFailureOf } from '../runner/judging/failures.ts';
+import type { Failure } from '../runner/judging/failures.ts';
+import { PropertyTally } from '../runner/judging/properties.ts';
+import type { PropertyTable } from '../runner/judging/properties.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import { hasFailed } from '../runner/run.ts';
 import { withViolation } from '../runner/saved-failure.ts';

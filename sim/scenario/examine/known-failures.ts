@@ -1,6 +1,6 @@
 // The failures that already have a finding. A check that reports several bugs by different lines gets one for each.
 
-import type { Failure } from '../runner/failures.ts';
+import type { Failure } from '../runner/judging/failures.ts';
 
 /** One bug may also show in many ways. */
 const wordingsMax = 5;

@@ -9,8 +9,8 @@ import { loadVariant } from '../load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { ScenarioInput, WrittenFault } from '../schema.ts';
 import { oneOrList } from '../values.ts';
-import { failuresOf } from '../runner/failures.ts';
-import type { Failure } from '../runner/failures.ts';
+import { failuresOf } from '../runner/judging/failures.ts';
+import type { Failure } from '../runner/judging/failures.ts';
 import { excerptsOf } from './excerpts.ts';
 
 export interface FailingRun {

@@ -1,6 +1,6 @@
 // The one judgement of a command's runs. Its text, JSON, JUnit, page and exit code all derive from it.
 
-import type { PropertyTable } from '../runner/properties.ts';
+import type { PropertyTable } from '../runner/judging/properties.ts';
 
 /** `inconclusive`: nothing was found wrong, but the runs don't show that all is well. */
 export type Outcome = keyof typeof exitCodes;

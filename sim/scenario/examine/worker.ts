@@ -9,7 +9,7 @@ import type { VariantSetup } from './replayer.ts';
 resolveOwnImportsQuickly();
 const { loadVariant } = await import('../load.ts');
 const { runLoaded } = await import('../runner/run.ts');
-const { withImages } = await import('../runner/run-images.ts');
+const { withImages } = await import('../runner/images/run-images.ts');
 
 const { linux, timeUp } = workerData as VariantSetup;
 const isTimeUp = (): boolean => timeUp !== undefined && Atomics.load(timeUp, 0) === 1;

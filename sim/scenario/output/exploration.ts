@@ -2,7 +2,7 @@
 
 import type { ChaosAccount } from '../explore/chaos-account.ts';
 import type { Exploration } from '../explore/search.ts';
-import type { PropertyTable } from '../runner/properties.ts';
+import type { PropertyTable } from '../runner/judging/properties.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import { replayFlagOf } from '../runner/saved-failure.ts';
 import { diagnosisLines, effectsSection, holdsSection } from './explanation.ts';

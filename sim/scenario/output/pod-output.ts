@@ -1,6 +1,6 @@
 // What the pods printed, on one timeline with the faults.
 
-import { lastLinesOfSuite } from '../runner/output.ts';
+import { lastLinesOfSuite } from '../runner/judging/output.ts';
 import { displayName, faultTitle, firstFailureAt, toExactSeconds } from '../runner/result.ts';
 import type { OutputLine, ScenarioResult } from '../runner/result.ts';
 import { html } from './html.ts';

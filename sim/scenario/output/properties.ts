@@ -1,7 +1,7 @@
 // The table of properties for the terminal, the page and JUnit.
 
-import { hasAssertions } from '../runner/properties.ts';
-import type { Property, PropertyTable } from '../runner/properties.ts';
+import { hasAssertions } from '../runner/judging/properties.ts';
+import type { Property, PropertyTable } from '../runner/judging/properties.ts';
 import { html, htmlTable, listSection } from './html.ts';
 import type { Content } from './html.ts';
 import { junitSuite } from './junit.ts';

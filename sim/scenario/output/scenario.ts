@@ -1,7 +1,7 @@
 // The result of a scenario as terminal text, CSV and a page.
 
-import { judgeProperties } from '../runner/properties.ts';
-import type { PropertyTable } from '../runner/properties.ts';
+import { judgeProperties } from '../runner/judging/properties.ts';
+import type { PropertyTable } from '../runner/judging/properties.ts';
 import { displayName, faultTitle } from '../runner/result.ts';
 import type { ApplicationResult, ClientResult, ScenarioResult, StoryLine, Symptom } from '../runner/result.ts';
 import { csvText } from './csv.ts';

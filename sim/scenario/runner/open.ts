@@ -5,8 +5,8 @@ import { loadWritten } from '../load.ts';
 import type { Overrides, Scenario, ScenarioSource } from '../load.ts';
 import { fileOrProject } from '../project-scenario.ts';
 import type { ScenarioInput } from '../schema.ts';
-import { dateForCertificates, dateText } from './date.ts';
-import { withImagesIf } from './run-images.ts';
+import { dateForCertificates, dateText } from './images/date.ts';
+import { withImagesIf } from './images/run-images.ts';
 import { recordOf } from './saved-failure.ts';
 
 export interface OpenOptions extends Overrides {

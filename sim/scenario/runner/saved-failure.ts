@@ -4,7 +4,7 @@ import { thisRelease } from '../../../cluster/release.ts';
 import { hasJavaScript } from '../load.ts';
 import type { Scenario } from '../load.ts';
 import type { ScenarioInput } from '../schema.ts';
-import { failuresOf, mainFailureOf } from './failures.ts';
+import { failuresOf, mainFailureOf } from './judging/failures.ts';
 import type { ScenarioResult } from './result.ts';
 
 /** The only one whose failures have a record, but no release in it. */

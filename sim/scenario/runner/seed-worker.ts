@@ -9,7 +9,7 @@ import type { SeedJob } from './seeds.ts';
 resolveOwnImportsQuickly();
 const { loadWritten } = await import('../load.ts');
 const { runTwiceIfFailing } = await import('./run.ts');
-const { withImages } = await import('./run-images.ts');
+const { withImages } = await import('./images/run-images.ts');
 
 const { source, overrides, isStrict, linux } = workerData as SeedJob;
 let scenario: Scenario | undefined;

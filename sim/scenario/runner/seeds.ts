@@ -4,7 +4,7 @@ import { threadsFor } from '../../world/threads.ts';
 import { canBeReadAgain } from '../project-scenario.ts';
 import type { OpenScenario } from './open.ts';
 import type { ScenarioResult } from './result.ts';
-import type { LinuxSetup } from './run-images.ts';
+import type { LinuxSetup } from './images/run-images.ts';
 
 export interface SeedJob extends Pick<OpenScenario, 'source' | 'overrides'> {
   readonly isStrict: boolean;

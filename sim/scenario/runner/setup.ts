@@ -11,7 +11,7 @@ import { readyStatus } from '../../../actors/leader/node/lifecycle.ts';
 import { scenarioLimits } from '../limits.ts';
 import { countReplicas, isAvailable, listApplications, podsOf } from './applications.ts';
 import type { Workload } from './applications.ts';
-import { retrying } from './apply.ts';
+import { retrying } from './manifests/apply.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { autoscalersOf } from './symptoms/requirements.ts';
 import { reservedLabels, withWorkers } from '../nodes.ts';

@@ -2,9 +2,9 @@
 
 import type { HeldThread } from '../../programs/kernel/holds.ts';
 import type { FaultResult, TimedFault } from '../faults.ts';
-import type { Aiming } from './aiming.ts';
-import type { Moments } from './moments.ts';
-import type { OutputRecord } from './output.ts';
+import type { Aiming } from './faults/aiming.ts';
+import type { Moments } from './faults/moments.ts';
+import type { OutputRecord } from './judging/output.ts';
 import type { ChaosResult, ExpectationResult } from './result.ts';
 import type { Phases } from './template/phases.ts';
 import type { LiveExpectations } from './violations.ts';

@@ -7,7 +7,7 @@ import { scenarioLimits } from '../limits.ts';
 import { podMatcher } from '../lines.ts';
 import type { Scenario } from '../load.ts';
 import { parsePodTarget } from '../pod-target.ts';
-import type { Cluster } from './cluster.ts';
+import type { Cluster } from './simulated/cluster.ts';
 import { containerOf } from './last-commands.ts';
 import { displayName } from './result.ts';
 import type { ScenarioResult } from './result.ts';

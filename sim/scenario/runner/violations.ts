@@ -4,7 +4,7 @@ import { lineMatcher } from '../lines.ts';
 import type { Scenario } from '../load.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import type { CheckRecord } from './checks/record.ts';
-import type { OutputRecord } from './output.ts';
+import type { OutputRecord } from './judging/output.ts';
 
 export interface LiveExpectations {
   /** Resolves a moment after the first violation, which leaves the programs time to say more about it. */

@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newAuthority } from '../../../cluster/api/certificates/selfsigned.ts';
 import { loadScenario } from '../../../sim/scenario/load.ts';
-import { dateForCertificates } from '../../../sim/scenario/runner/date.ts';
+import { dateForCertificates } from '../../../sim/scenario/runner/images/date.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-dates-'));
 test.after(() => rmSync(dir, { recursive: true }));

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { judgeLines, runOutputCheck } from '../../../sim/scenario/runner/line-checks.ts';
+import { judgeLines, runOutputCheck } from '../../../sim/scenario/runner/judging/line-checks.ts';
 import { outputSection, outputTable } from '../../../sim/scenario/output/pod-output.ts';
-import { excerptOf } from '../../../sim/scenario/runner/output.ts';
-import { runAndRepeat } from '../../../sim/scenario/runner/repeat.ts';
+import { excerptOf } from '../../../sim/scenario/runner/judging/output.ts';
+import { runAndRepeat } from '../../../sim/scenario/runner/judging/repeat.ts';
 
 const line = (at, app, text) => ({
   at,

@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../cluster/random.ts';
 import { checkLinearizable } from '../../../sim/scenario/linearizability.ts';
-import { recordAssertions } from '../../../sim/scenario/runner/assertions.ts';
-import { PropertyTally } from '../../../sim/scenario/runner/properties.ts';
+import { recordAssertions } from '../../../sim/scenario/runner/judging/assertions.ts';
+import { PropertyTally } from '../../../sim/scenario/runner/judging/properties.ts';
 import { createSdkReader, sdkLineBytesMax } from '../../../sim/world/antithesis/reader.ts';
 import { createSimPods } from '../../../sim/world/pods.ts';
 

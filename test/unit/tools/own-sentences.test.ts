@@ -14,8 +14,8 @@ const adapters = [
   'actors/leader/controllers/deployment/room.ts',
   'runtime/client/remote-command.ts',
   'sim/rehearse/model/admission.ts',
-  'sim/scenario/runner/apply.ts',
-  'sim/scenario/runner/obstacles.ts',
+  'sim/scenario/runner/manifests/apply.ts',
+  'sim/scenario/runner/manifests/obstacles.ts',
   'sim/scenario/runner/platform.ts',
   'sim/scenario/surroundings/validate.ts',
   // These read what the engines, restic, ssh, commander and other programs print. Shoal happens to use the same words.

@@ -3,7 +3,7 @@
 import type { Course } from '../../runner/crashes/course.ts';
 import type { HostObserver } from '../../runner/crashes/host.ts';
 import { isFinding, remainsOf, tryState } from '../../runner/crashes/trial.ts';
-import type { Remains, Trial } from '../../runner/crashes/trial.ts';
+import type { Remains, CrashTrial } from '../../runner/crashes/trial.ts';
 
 /** Ends a run in the middle. */
 export class OutOfTime extends Error {}
@@ -14,7 +14,7 @@ export async function attempt(
   remains: Remains,
   observer: HostObserver,
   mayBeBrief: boolean,
-): Promise<Trial> {
+): Promise<CrashTrial> {
   const trial = await tryState(course, remains, observer, mayBeBrief);
   const isBriefFinding = trial.isBrief && trial.damage !== undefined && isFinding(course, trial.damage);
   return isBriefFinding ? tryState(course, remainsOf(course, remains.crash), observer) : trial;

@@ -6,7 +6,7 @@ import type { LinuxSetup } from '../../../programs/linux/container.ts';
 import { threadsFor } from '../../../world/threads.ts';
 import type { Threads } from '../../../world/threads.ts';
 import type { Course } from '../../runner/crashes/course.ts';
-import type { Crash, Trial } from '../../runner/crashes/trial.ts';
+import type { Crash, CrashTrial } from '../../runner/crashes/trial.ts';
 import type { ScenarioInput } from '../../schema.ts';
 import { OutOfTime } from './attempt.ts';
 import { packCourse, packCrash } from './packing.ts';
@@ -27,7 +27,7 @@ export type PoolJob =
 
 /** A trial is missing if the time was up. */
 export interface PoolReply {
-  readonly trial?: Trial;
+  readonly trial?: CrashTrial;
 }
 
 /** For a thread, its volumes and the programs of one trial. */
@@ -67,7 +67,7 @@ export class Pool {
   }
 
   /** Rejects as `attempt` does. */
-  async try(crash: Crash, mayBeBrief: boolean): Promise<Trial> {
+  async try(crash: Crash, mayBeBrief: boolean): Promise<CrashTrial> {
     const reply = this.#threads.run({ kind: 'try', crash: packCrash(crash), mayBeBrief });
     const ended: Promise<unknown> = reply.catch(() => undefined).then(() => this.#running.delete(ended));
     this.#running.add(ended);

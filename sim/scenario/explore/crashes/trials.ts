@@ -9,7 +9,7 @@ import type { Course } from '../../runner/crashes/course.ts';
 import { crashText, resultOf } from '../../runner/crashes/description.ts';
 import type { HostObserver } from '../../runner/crashes/host.ts';
 import { isFinding, remainsOf, tryState } from '../../runner/crashes/trial.ts';
-import type { Crash, Damage, Remains, Trial } from '../../runner/crashes/trial.ts';
+import type { Crash, Damage, Remains, CrashTrial } from '../../runner/crashes/trial.ts';
 import type { ScenarioResult } from '../../runner/result.ts';
 import { attempt, OutOfTime } from './attempt.ts';
 import type { Pool } from './pool.ts';
@@ -26,7 +26,7 @@ type Facts = Pick<Remains, 'key' | 'lost' | 'digest'>;
 
 interface Ahead extends Facts {
   /** Absent if an equal state has been tried, or is being tried. */
-  readonly trial: Promise<Trial> | undefined;
+  readonly trial: Promise<CrashTrial> | undefined;
 }
 
 export interface Tried extends Pick<Remains, 'crash' | 'lost' | 'digest'> {
@@ -36,7 +36,7 @@ export interface Tried extends Pick<Remains, 'crash' | 'lost' | 'digest'> {
   /** False if a program met a limit of the simulator. */
   readonly isJudged: boolean;
   /** Undefined if an equal state was tried before. */
-  readonly trial: Trial | undefined;
+  readonly trial: CrashTrial | undefined;
 }
 
 export interface Budget {
@@ -117,9 +117,9 @@ export class Trials {
     return this.#damages.has(key) && !(needsWatch && this.unwatched.has(key));
   }
 
-  async #start(task: Task, facts: Ahead | Remains): Promise<Trial | undefined> {
+  async #start(task: Task, facts: Ahead | Remains): Promise<CrashTrial | undefined> {
     const { key } = facts;
-    let trial: Trial | undefined;
+    let trial: CrashTrial | undefined;
     const startMs = performance.now();
     try {
       trial = await this.#attempt(task, facts);
@@ -137,7 +137,7 @@ export class Trials {
     return trial;
   }
 
-  async #attempt({ crash, mayBeBrief }: Task, facts: Ahead | Remains): Promise<Trial> {
+  async #attempt({ crash, mayBeBrief }: Task, facts: Ahead | Remains): Promise<CrashTrial> {
     const pool = this.#pool;
     if (pool === undefined) return attempt(this.course, facts as Remains, this.#observer, mayBeBrief);
     const begun = 'trial' in facts ? facts.trial : undefined;

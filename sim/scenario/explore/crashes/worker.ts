@@ -14,7 +14,7 @@ const { Volumes } = await import('../../../programs/crashes/volumes.ts');
 const { loadVariant } = await import('../../load.ts');
 const { subjectOf } = await import('../../runner/crashes/subject.ts');
 const { remainsOf } = await import('../../runner/crashes/trial.ts');
-const { withImages } = await import('../../runner/run-images.ts');
+const { withImages } = await import('../../runner/images/run-images.ts');
 const { attempt, OutOfTime } = await import('./attempt.ts');
 const { unpackCourse, unpackCrash } = await import('./packing.ts');
 

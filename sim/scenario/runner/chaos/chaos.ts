@@ -10,7 +10,7 @@ import type { Chaos } from '../../chaos.ts';
 import { scenarioLimits } from '../../limits.ts';
 import type { Scenario } from '../../load.ts';
 import { unreadyApplications } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import type { ChaosResult } from '../result.ts';
 import { toSeconds } from '../result.ts';
 import { findPod } from '../select.ts';

@@ -3,8 +3,8 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import type { AnyCluster } from '../any-cluster.ts';
-import { stepOf } from '../moments.ts';
-import type { Moments } from '../moments.ts';
+import { stepOf } from '../faults/moments.ts';
+import type { Moments } from '../faults/moments.ts';
 import { serviceOf } from './targets.ts';
 
 interface Habit {

@@ -3,8 +3,8 @@
 import { hashText } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import { scenarioLimits } from '../../limits.ts';
-import { stepOf } from '../moments.ts';
-import type { Moment } from '../moments.ts';
+import { stepOf } from '../faults/moments.ts';
+import type { Moment } from '../faults/moments.ts';
 
 /** An event is rare if it is less than one in this many. */
 const rareOdds = 40;

@@ -2,7 +2,7 @@
 // one of them is fatal.
 
 import { scenarioLimits } from '../../limits.ts';
-import type { Moment } from '../moments.ts';
+import type { Moment } from '../faults/moments.ts';
 import { serviceOf } from './targets.ts';
 import type { Target } from './targets.ts';
 

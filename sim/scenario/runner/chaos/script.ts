@@ -5,9 +5,9 @@ import type { SimTask } from '../../../world/ports/heap.ts';
 import type { Aim } from '../../aim.ts';
 import { faultRule } from '../../faults.ts';
 import type { WrittenFault } from '../../schema.ts';
-import type { Cluster } from '../cluster.ts';
-import { momentMatcher } from '../moments.ts';
-import type { Moment } from '../moments.ts';
+import type { Cluster } from '../simulated/cluster.ts';
+import { momentMatcher } from '../faults/moments.ts';
+import type { Moment } from '../faults/moments.ts';
 import type { Stage } from '../stage.ts';
 import { timeText } from './draw.ts';
 

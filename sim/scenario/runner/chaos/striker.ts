@@ -5,11 +5,11 @@ import type { Activity } from '../../../programs/kernel/activity.ts';
 import { drawSteps } from '../../../programs/kernel/holds.ts';
 import type { Aim } from '../../aim.ts';
 import type { ChaosKind } from '../../chaos-kinds.ts';
-import { suits } from '../aiming.ts';
-import type { Cluster } from '../cluster.ts';
-import { aimAtStep, stepOf } from '../moments.ts';
-import type { Moment, Moments } from '../moments.ts';
-import { drawDamage } from '../program-faults.ts';
+import { suits } from '../faults/aiming.ts';
+import type { Cluster } from '../simulated/cluster.ts';
+import { aimAtStep, stepOf } from '../faults/moments.ts';
+import type { Moment, Moments } from '../faults/moments.ts';
+import { drawDamage } from '../faults/program-faults.ts';
 import {
   candidatesFor,
   drawFault,

@@ -12,7 +12,7 @@ import { serviceLabel } from '../../template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { podsNamedBy } from '../pod-faults.ts';
 import { findPod } from '../select.ts';
-import { nodesNamedBy } from '../strike.ts';
+import { nodesNamedBy } from '../faults/strike.ts';
 import { serviceTargetOf } from '../template/phases.ts';
 
 export interface Target {

@@ -15,7 +15,7 @@ import {
   podsOf,
 } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import type { Rest } from '../rest.ts';
+import type { Rest } from '../simulated/rest.ts';
 import { displayName } from '../result.ts';
 import { waitUntil } from '../setup.ts';
 import { Health } from './health.ts';

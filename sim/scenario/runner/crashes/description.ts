@@ -14,7 +14,7 @@ import type { Course } from './course.ts';
 import { crashLimits } from './limits.ts';
 import { hostName } from './mounts.ts';
 import { firstOf, isAnswered, isFinding, phaseOf, unorderedAt } from './trial.ts';
-import type { Crash, Damage, Remains, Trial } from './trial.ts';
+import type { Crash, Damage, Remains, CrashTrial } from './trial.ts';
 
 const lossPhrases: Readonly<Record<Exclude<LossKind, 'nothing'>, (file: string) => string>> = {
   everything: () => 'loses all that is unsynced',
@@ -63,7 +63,7 @@ export function operationText(state: Moment): string {
 }
 
 /** Its times count from the crash. */
-export function resultOf(course: Course, remains: Remains, trial: Trial): ScenarioResult {
+export function resultOf(course: Course, remains: Remains, trial: CrashTrial): ScenarioResult {
   const { crash: state, atMs } = remains;
   const { damage } = trial;
   const at = toExactSeconds(trial.endMs - atMs);

@@ -15,7 +15,7 @@ import type { ClusterEvents } from '../any-cluster.ts';
 import { copyOut, requireEmptyFolder } from '../explain/copy-out.ts';
 import { strikesOf } from '../explain/effects.ts';
 import type { PodSource, RerunOptions } from '../explain/reruns.ts';
-import type { CallListener } from '../repeat.ts';
+import type { CallListener } from '../judging/repeat.ts';
 import type { ScenarioResult } from '../result.ts';
 import { replayWarnings } from '../saved-failure.ts';
 import { quoted } from './answers.ts';

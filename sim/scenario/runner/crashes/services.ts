@@ -9,7 +9,7 @@ import type { ProbeResult } from '../../../../cluster/ports/probes.ts';
 import type { RunningProgram } from '../../../world/ports/containers/program.ts';
 import { idOf } from '../../surroundings/objects.ts';
 import { allowanceMs } from '../checks/health.ts';
-import { followedMsMax } from '../start-order.ts';
+import { followedMsMax } from '../manifests/start-order.ts';
 import { errorIn, mostTelling } from './complaints.ts';
 import type { Host } from './host.ts';
 import { crashLimits } from './limits.ts';

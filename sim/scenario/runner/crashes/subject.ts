@@ -13,7 +13,7 @@ import type { Scenario } from '../../load.ts';
 import type { Manifest } from '../../manifests.ts';
 import { fileOrProject } from '../../project-scenario.ts';
 import { namespaceOf, templateOf } from '../../surroundings/objects.ts';
-import { withImagesIf } from '../run-images.ts';
+import { withImagesIf } from '../images/run-images.ts';
 import { checkAction } from './actions.ts';
 import type { Action } from './actions.ts';
 import { hasContents, HostFolders, isLasting } from './mounts.ts';

@@ -85,7 +85,7 @@ export interface Damage {
   readonly changedBoundFile?: string;
 }
 
-export interface Trial {
+export interface CrashTrial {
   readonly damage: Damage | undefined;
   /** What the programs did to the volumes until they were up. */
   readonly recovery: readonly Operation[];
@@ -188,7 +188,7 @@ export function tryState(
   remains: Remains,
   observer?: HostObserver,
   mayBeBrief = false,
-): Promise<Trial> {
+): Promise<CrashTrial> {
   const { project } = phaseOf(course, remains.crash);
   return withRecovery(course, remains, observer, async (session, volumes) => {
     const { operations } = volumes.record();

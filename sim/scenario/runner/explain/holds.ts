@@ -2,8 +2,8 @@
 
 import type { HeldThread, HoldSetting } from '../../../programs/kernel/holds.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import { failuresOf, mainFailureOf } from '../failures.ts';
-import { describeHold } from '../program-faults.ts';
+import { failuresOf, mainFailureOf } from '../judging/failures.ts';
+import { describeHold } from '../faults/program-faults.ts';
 import { displayName, firstFailureAt, toExactSeconds } from '../result.ts';
 import type { Diagnosis, HoldsResult, ScenarioResult } from '../result.ts';
 

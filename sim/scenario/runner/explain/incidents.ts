@@ -2,7 +2,7 @@
 
 import type { Activity, SocketActivity } from '../../../programs/kernel/activity.ts';
 import type { DiskLoss, FileChange } from '../../../programs/kernel/disk-events.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import { displayName } from '../result.ts';
 import { counted, lengthOfTime, nameOfChange } from './phrases.ts';
 

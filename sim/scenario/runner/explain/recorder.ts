@@ -8,7 +8,7 @@ import type { PodEvent } from '../../../page/pod-log.ts';
 import type { DiskActivity, ProgramActivity, SocketActivity } from '../../../programs/kernel/activity.ts';
 import type { DiskLoss, FileChange } from '../../../programs/kernel/disk-events.ts';
 import type { Socket } from '../../../programs/kernel/socket.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import { displayName } from '../result.ts';
 import { counted, lengthOfTime, nameOfChange } from './phrases.ts';
 

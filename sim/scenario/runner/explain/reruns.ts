@@ -5,7 +5,7 @@ import type { PodLog } from '../../../page/pod-log.ts';
 import { packPods } from '../../../page/pod-page.ts';
 import type { HoldSetting } from '../../../programs/kernel/holds.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { Cluster, InspectedSpec } from '../cluster.ts';
+import type { Cluster, InspectedSpec } from '../simulated/cluster.ts';
 import { faultTitle, firstFailureAt } from '../result.ts';
 import type { Diagnosis, ScenarioResult, Symptom } from '../result.ts';
 import { diagnose } from './diagnosis.ts';
@@ -13,7 +13,7 @@ import type { Evidence } from './diagnosis.ts';
 import type { Strike } from './effects.ts';
 import { diagnoseHolds } from './holds.ts';
 import { recordPods } from './recorder.ts';
-import { failuresOf, mainFailureOf } from '../failures.ts';
+import { failuresOf, mainFailureOf } from '../judging/failures.ts';
 
 export interface RerunOptions extends Pick<InspectedSpec, 'keeps'> {
   /** Before the set-up. */

@@ -13,7 +13,7 @@ import type { Workload } from '../applications.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { causeAt } from '../cause.ts';
 import type { Cause } from '../cause.ts';
-import { budgetsOf } from '../measure.ts';
+import { budgetsOf } from '../judging/measure.ts';
 import { displayName } from '../result.ts';
 import type { Symptom, SymptomKind } from '../result.ts';
 import type { Causes, PodHistory } from './causes.ts';

@@ -3,7 +3,7 @@
 
 import { applicationId, listApplications } from '../applications.ts';
 import type { AnyCluster } from '../any-cluster.ts';
-import type { Measures } from '../measure.ts';
+import type { Measures } from '../judging/measure.ts';
 import { displayName } from '../result.ts';
 import type { ApplicationResult, ClientResult } from '../result.ts';
 import type { Report } from './applications.ts';

@@ -2,8 +2,8 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import type { AnyCluster } from '../any-cluster.ts';
-import type { Judged } from '../expectations.ts';
-import type { Measures } from '../measure.ts';
+import type { Judged } from '../judging/expectations.ts';
+import type { Measures } from '../judging/measure.ts';
 import { withoutControlPlane } from '../platform.ts';
 import { toSeconds } from '../result.ts';
 import type { ApplicationResult, ClientResult, ScenarioResult, Symptom } from '../result.ts';

@@ -16,7 +16,7 @@ import { drive, ofKinds, oneIfAny } from './drivers.ts';
 import { Executions } from './executions.ts';
 import { replicaLabel, serviceLabel } from '../../template-replicas.ts';
 import { containerOf, isRunning } from '../last-commands.ts';
-import { sparedPods } from '../strike.ts';
+import { sparedPods } from '../faults/strike.ts';
 import type { ScenarioResult, TemplateService, Unready } from '../result.ts';
 import type { Checks } from '../checks/checks.ts';
 

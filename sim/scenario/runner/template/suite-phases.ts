@@ -11,7 +11,7 @@ import type { Suite } from '../../suite.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import { writeManifest } from '../apply.ts';
+import { writeManifest } from '../manifests/apply.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Life } from '../checks/history.ts';
 import { toSeconds } from '../result.ts';

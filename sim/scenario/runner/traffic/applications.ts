@@ -11,7 +11,7 @@ import { Server } from '../../../world/traffic/server.ts';
 import type { ApplicationSpec, CallSpec } from '../../traffic.ts';
 import { applicationId, measuredWorkloadOf, isNamed } from '../applications.ts';
 import type { Workload } from '../applications.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 
 /** Its times count from the start of the traffic. */
 export interface LoadedApplication extends Application {

@@ -8,7 +8,7 @@ import { get } from '../../../../cluster/state/query.ts';
 import type { Destination, Spread } from '../../../world/traffic/caller.ts';
 import { blend } from '../../../world/traffic/model.ts';
 import type { ServiceName } from '../../traffic.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import type { Instance } from './applications.ts';
 
 /** The ways to one Service. They stay as they are until `refresh`. */

@@ -13,7 +13,7 @@ import { drawSpell, firstSpell } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
 import type { Workload } from '../../workload/workload.ts';
 import { clientsName } from '../calls/reach.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import { lengthOfTime } from '../explain/phrases.ts';
 import type { ExpectationResult } from '../result.ts';
 import { healFaults, waitUntil } from '../setup.ts';

@@ -19,7 +19,7 @@ import type { Machine } from '../../../world/machine.ts';
 import { serviceLabel } from '../../template-replicas.ts';
 import { clientsName } from '../calls/reach.ts';
 import type { Reach } from '../calls/reach.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../simulated/cluster.ts';
 import { containerOf } from '../last-commands.ts';
 import { displayName } from '../result.ts';
 

@@ -20,10 +20,10 @@ import { createTimeline } from '../../../../sim/real/timeline.ts';
 import { scenarioLimits } from '../../../../sim/scenario/limits.ts';
 import { loadScenario } from '../../../../sim/scenario/load.ts';
 import { scenarioCsv, scenarioPage } from '../../../../sim/scenario/output/scenario.ts';
-import { isSkipped } from '../../../../sim/scenario/runner/apply.ts';
-import { excerptOf } from '../../../../sim/scenario/runner/output.ts';
+import { isSkipped } from '../../../../sim/scenario/runner/manifests/apply.ts';
+import { excerptOf } from '../../../../sim/scenario/runner/judging/output.ts';
 import { runScenario } from '../../../../sim/scenario/runner/run.ts';
-import { allManifests } from '../../../../sim/scenario/runner/used-images.ts';
+import { allManifests } from '../../../../sim/scenario/runner/images/used-images.ts';
 
 const load = (given) => loadScenario({ nodes: [{ count: 3 }], ...given });
 const pod = (container, name = 'web') => ({

@@ -3,7 +3,7 @@
 import type { Pod } from '../../../../../cluster/objects/types.ts';
 import type { Startup } from '../../../../../sim/rehearse/report.ts';
 import { applicationId, measuredWorkloadOf, isAvailable } from '../../../../../sim/scenario/runner/applications.ts';
-import type { Cluster } from '../../../../../sim/scenario/runner/cluster.ts';
+import type { Cluster } from '../../../../../sim/scenario/runner/simulated/cluster.ts';
 
 /** Fills the returned map as a simulated cluster starts: the time of each application's slowest pod. */
 export function recordStartups(cluster: Cluster): ReadonlyMap<string, Startup> {

@@ -1,0 +1,28 @@
+// The images that a scenario's pods use, for the worlds in which they really run.
+
+import type { Scenario } from '../../load.ts';
+import type { Manifest } from '../../manifests.ts';
+import { templateOf } from '../../surroundings/objects.ts';
+import { imagesIn, sourceRuleOf } from '../../image-names.ts';
+
+/** Also those that a rule names with a tag, such as the images that an operator will use. */
+export function usedImages(scenario: Scenario): string[] {
+  const inPods = imagesIn(allManifests(scenario));
+  const inRules = scenario.images.map(({ match }) => match).filter((match) => /^[^*]+:[^*/]+$/.test(match));
+  return [...new Set([...inPods, ...inRules].filter((image) => image !== ''))].sort();
+}
+
+/** The scenario's manifests, including those that its steps apply. */
+export const allManifests = ({ manifests, changes }: Scenario): Manifest[] => [
+  ...manifests,
+  ...changes.flatMap((step) => (step.action === 'delete' ? [] : step.manifests)),
+];
+
+/** Adds the Jobs that fill a compose project's volumes. A program or an executable has no files for them. */
+export function withSeeds(scenario: Scenario): Scenario {
+  const seeds = (scenario.project?.seeds ?? []).filter(({ object }) => {
+    const rule = sourceRuleOf(scenario.images, templateOf(object)?.spec.containers[0]?.image ?? '');
+    return rule === undefined || rule.image !== undefined;
+  });
+  return { ...scenario, manifests: [...scenario.manifests, ...seeds] };
+}
