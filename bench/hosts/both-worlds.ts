@@ -11,6 +11,7 @@ import { runOnRig } from '../../sim/real/run.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
 import { wholeOutputLines } from '../../sim/scenario/output/pod-output.ts';
 import { textTable } from '../../sim/scenario/output/table.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 
 const labels = { app: 'server' };
 const container = {
@@ -88,16 +89,14 @@ const load = async (name) => withoutPulls(await loadScenario(sourceOf(name)));
 const { signal } = new AbortController();
 const runs = [];
 const { rig } = await openRigFor(await load(names[0]), { signal });
-try {
+await runTrial({ stage: rig }, async () => {
   for (const name of names) {
     const options = { seed: 1, outputChecks: [], allowsPrivileged: false, notes: [], signal, onProgress() {} };
     const run = await runOnRig(rig, await load(name), options);
     console.log([`\n${name}`, ...wholeOutputLines(run.result, run.lines), ...run.result.warnings].join('\n'));
     runs.push(run);
   }
-} finally {
-  await rig.close();
-}
+});
 
 const startup = median(runs.flatMap(startupSeconds));
 const rows = [['SCENARIO', 'BOOT', 'REAL', 'SIMULATED', '']];

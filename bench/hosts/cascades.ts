@@ -12,6 +12,7 @@ import { findCapacity, runScenario } from '../../sim/index.ts';
 import { patienceMs, startHostCluster } from '../../test/e2e/host-cluster.ts';
 import { deploy, importService, sendLoad } from './cascades/hosts.ts';
 import { defaults, scenario, settings as usualSettings, timeline } from './cascades/settings.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 
 const [file] = process.argv.slice(2);
 const given = file === undefined ? usualSettings : JSON.parse(readFileSync(file, 'utf8'));
@@ -20,7 +21,7 @@ const ladder = [0.8, 0.87, 0.94, 1, 1.07, 1.14, 1.21];
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
 const first = cluster.peer(1);
-try {
+await runTrial({ cluster }, async () => {
   await importService(cluster);
   await deploy(cluster, settings);
   const measured = await measure();
@@ -73,9 +74,7 @@ try {
   assert(reassured.length === 0, `wrongly reassuring about ${reassured.map(({ name }) => name).join(', ')}`);
   assert(right.length >= settings.length * (7 / 8), 'wrong about recovery too often');
   assert(Math.abs(safeRate / realRate - 1) <= 0.15, 'the highest safe load is off by more than 15%');
-} finally {
-  await cluster.close();
-}
+});
 
 /** At a third of each setting's load, requests hardly wait. Start-up is timed with a new pod of each, as after a fault. */
 async function measure() {

@@ -7,6 +7,7 @@ import { timingsConfigMap } from '../../cluster/state/nodes/timings.ts';
 import { patienceMs, startHostCluster } from '../../test/e2e/host-cluster.ts';
 import { deploy, importService, sendLoad } from './cascades/hosts.ts';
 import { defaults } from './cascades/settings.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 
 const cases = process.argv.length > 2 ? process.argv.slice(2) : ['5:20', '15:120', 'Infinity:1'];
 const shoal = { nodeGraceSeconds: 0, tolerationSeconds: 5 };
@@ -17,7 +18,7 @@ const rate = 90;
 const noise = rate;
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
-try {
+await runTrial({ cluster }, async () => {
   await importService(cluster);
   for (const [cutSeconds, startupSeconds] of cases.map((each) => each.split(':').map(Number))) {
     const ours = await failedRequests(shoal, cutSeconds, startupSeconds);
@@ -27,9 +28,7 @@ try {
     );
     assert(ours <= theirs + noise, "Shoal's timings fail more requests");
   }
-} finally {
-  await cluster.close();
-}
+});
 
 /** Counts until 25 s after the host or the replacement should be serving, and checks that one of them is. */
 async function failedRequests(timings, cutSeconds, startupSeconds) {

@@ -18,6 +18,7 @@ import { excessiveGrowth, printRun } from './large-volumes/report.ts';
 import type { Run } from './large-volumes/report.ts';
 import { checkAndTidy, steps } from './large-volumes/steps.ts';
 import { openSite } from '../../test/trials/life/site.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 import { unsyncedMsMax } from '../../test/trials/volumes/unsynced.ts';
 
 const { values, positionals } = parseArgs({
@@ -37,7 +38,7 @@ if (obstacle !== null) {
 async function runAt(megabytes: number): Promise<Run> {
   const site = await openSite(['a', 'b', 'c'], unsyncedMsMax, values.release && resolve(values.release));
   const run: Run = { megabytes, figures: new Map() };
-  try {
+  await runTrial({ stage: site, report: () => printRun(run) }, async () => {
     await site.moveIn();
     const gallery = await withPhotos(site, megabytes);
     for (const [name, step] of Object.entries(steps)) {
@@ -49,13 +50,7 @@ async function runAt(megabytes: number): Promise<Run> {
       run.figures.set(name, figures);
       await checkAndTidy(gallery);
     }
-  } catch (error) {
-    await site.printLogs();
-    throw error;
-  } finally {
-    await site.close();
-    printRun(run);
-  }
+  });
   return run;
 }
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { busybox } from '../../test/docker.ts';
 import { projectFolder } from '../../test/e2e/compose/desk.ts';
 import { shoalCommand, startHostCluster } from '../../test/e2e/host-cluster.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [100];
 const cluster = await startHostCluster({ lans: [0] });
@@ -37,7 +38,7 @@ async function measure(className: string, megabytes: number): Promise<string> {
   return outcome[0];
 }
 
-try {
+await runTrial({ cluster }, async () => {
   const key = join(host.dir, 'key');
   await host.ok([...shoalCommand, 'backup', 'keygen', key]);
   const destination = ['--repository', join(host.dir, 'repository'), '--key-file', key];
@@ -48,6 +49,4 @@ try {
       console.log(`${className}, ${megabytes} MB, load ${loadavg()[0]?.toFixed(1)}: ${result}`);
     }
   }
-} finally {
-  await cluster.close();
-}
+});

@@ -7,6 +7,7 @@ import { loadavg } from 'node:os';
 import * as assert from 'uvu/assert';
 import { openRig } from '../../runtime/rig/rig.ts';
 import { endWithUs } from '../../test/ending.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 import { until } from '../../test/until.ts';
 
 const seeds = 4;
@@ -29,7 +30,7 @@ async function areNodesReady() {
 }
 
 const times = [];
-try {
+await runTrial({ stage: rig }, async () => {
   for (let seed = 1; seed <= seeds; seed++) {
     await rig.startCluster();
     await until('the nodes to be ready', areNodesReady);
@@ -37,8 +38,6 @@ try {
     times.push(seconds());
     startMs = performance.now();
   }
-} finally {
-  await rig.close();
-}
+});
 assert.ok(times[0] <= firstSecondsMax, `the first seed took ${times[0]} s`);
 assert.ok(Math.max(...times.slice(1)) <= nextSecondsMax, `the next seeds took ${times.slice(1).join(', ')} s`);

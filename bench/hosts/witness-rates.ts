@@ -5,8 +5,9 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { count, median, printTable, ratio } from '../figures.ts';
-import { peerOn, printLogs, shoalCommand } from '../../test/e2e/host-cluster.ts';
+import { peerOn, shoalCommand } from '../../test/e2e/host-cluster.ts';
 import { startHosts } from '../../test/e2e/hosts.ts';
+import { runTrial } from '../../test/trials/runner/trial.ts';
 import { until } from '../../test/until.ts';
 import { mountDisk } from '../../test/trials/hosts/disks.ts';
 import { makeSmall } from '../../test/trials/witness/small-machine.ts';
@@ -45,7 +46,16 @@ async function measure(clients) {
   return [String(clients), count(near), count(far), ratio(far, near), loadavg()[0].toFixed(1)];
 }
 
-try {
+const trial = {
+  cluster: { peers, close: hosts.close },
+  async beforeClose() {
+    await small?.setSlow(false);
+    await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
+  },
+  afterClose: () => small?.remove(),
+};
+
+await runTrial(trial, async () => {
   small = await makeSmall(hosts.router, witness, mountDisk(witness).dir);
   await first.start([...shoalCommand, 'start', '--runtime', 'process']);
   await second.start([...(await joining()), '--runtime', 'process']);
@@ -55,12 +65,4 @@ try {
   const rows = [await measure(1), await measure(32)];
   printTable(`Writes a second, median of ${rounds} turns`, ['clients', 'near', 'far', 'ratio', 'load'], rows);
   assert.is((await statusOf()).term, term, 'the leader changed');
-} catch (error) {
-  printLogs(peers);
-  throw error;
-} finally {
-  await small?.setSlow(false);
-  await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  await hosts.close();
-  await small?.remove();
-}
+});

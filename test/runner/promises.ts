@@ -44,13 +44,24 @@ const realChecks: Readonly<Record<string, readonly string[]>> = {
   'connection pools work again': ['trials/pools'],
   'find lost and doubled writes': ['sim/generated-load'],
   'published bugs': ['trials/published-bugs'],
+  "isolated from each other's accidents": ['trials/isolation'],
+  'starts three nodes': ['e2e/dev', 'e2e/tutorial'],
 };
 
-export const promisedWords: readonly string[] = Object.keys({ ...promises, ...realChecks });
+/** The programs that produce the README's figures. Paths are below the root. */
+const measurements: Readonly<Record<string, string>> = {
+  'conformance tests': 'test/conformance/main.ts',
+  'An idle member takes': 'bench/memory.ts',
+  'loses a third of its simulated nodes': 'bench/fleet/bench.ts',
+  'create objects faster than Kubernetes': 'bench/kubernetes/compare.ts',
+};
+
+export const promisedWords: readonly string[] = Object.keys({ ...promises, ...realChecks, ...measurements });
 
 export const realCheckFiles: readonly string[] = Object.values(realChecks)
   .flat()
-  .map((name) => (name.startsWith('trials/') ? `test/${name}.ts` : `test/${name}.test.ts`));
+  .map((name) => (name.startsWith('trials/') ? `test/${name}.ts` : `test/${name}.test.ts`))
+  .concat(Object.values(measurements));
 
 export const promiseFiles: readonly string[] = Object.values(promises).flatMap((names) =>
   names.map((name) => `test/${name}.test.ts`),

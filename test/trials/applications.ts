@@ -20,6 +20,7 @@ import { createAuthor } from './applications/author.ts';
 import { gitea, wordpress } from './applications/sites.ts';
 import { openStage, services } from './applications/stage.ts';
 import { say } from './guestbook/stage.ts';
+import { runTrial } from './runner/trial.ts';
 import { unsyncedMsMax } from './volumes/unsynced.ts';
 
 /** Before each fault, wait until every site has this many new uploads that are required to survive the fault. */
@@ -91,7 +92,16 @@ async function loseQuorum(): Promise<void> {
   for (const server of stage.servers.slice(1)) server.heal();
 }
 
-try {
+const trial = {
+  stage,
+  report() {
+    const columns = ['after', 'site', 'back in (s)', 'posts lost', 'uploads damaged', 'of the last 2 s', 'load'];
+    printTable('Totals since the start', columns, rows);
+  },
+  beforeClose: () => Promise.all(authors.map((author) => author.stop())),
+};
+
+await runTrial(trial, async () => {
   await stage.deploy({
     release: values.release && resolve(values.release),
     images: values.images && resolve(values.images),
@@ -113,12 +123,4 @@ try {
   }
   await stage.settledHosts();
   await audit('all hosts are back');
-} catch (error) {
-  await stage.printLogs();
-  throw error;
-} finally {
-  await Promise.all(authors.map((author) => author.stop()));
-  await stage.close();
-  const columns = ['after', 'site', 'back in (s)', 'posts lost', 'uploads damaged', 'of the last 2 s', 'load'];
-  printTable('Totals since the start', columns, rows);
-}
+});

@@ -9,8 +9,9 @@ import { existsSync, mkdirSync, mkdtempSync, rmdirSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { endWithUs, forget } from '../ending.ts';
+import { runTrial } from './runner/trial.ts';
 
 const emulator = spawnSync('sh', ['-c', 'command -v qemu-aarch64-static'], { encoding: 'utf8' }).stdout.trim();
 if (process.arch !== 'x64' || emulator === '') {
@@ -102,7 +103,7 @@ async function machines() {
 }
 
 let removeEmulator = () => {};
-try {
+await runTrial({ cluster, afterClose: removeEmulator }, async () => {
   mkdirSync(dir);
   for (const [architecture, compiler] of Object.entries({ amd64: 'gcc', arm64: 'aarch64-linux-gnu-gcc' })) {
     const flags = ['-static', '-nostdlib', '-fno-stack-protector', '-x', 'c', '-'];
@@ -143,10 +144,4 @@ try {
   assert.not.match(await run('deploy'), 'its image is only for');
   assert.equal(await machines(), { 'host-1': 'x86_64' });
   console.log('Every build ran on the nodes that it was meant for.');
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  await cluster.close();
-  removeEmulator();
-}
+});

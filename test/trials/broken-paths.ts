@@ -7,12 +7,13 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { count, printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { insidePod } from '../e2e/three-hosts/fixtures.ts';
 import { web } from './load/applications.ts';
 import { answerTimeoutMs, startLoad } from './load/traffic-load.ts';
 import type { Sample } from './load/traffic-load.ts';
+import { runTrial } from './runner/trial.ts';
 
 interface Fault {
   /** What `shoal status` must say. */
@@ -150,7 +151,19 @@ async function inject(
 
 const chosen = process.argv.slice(2),
   results = [];
-try {
+const trial = {
+  cluster,
+  report() {
+    const head = ['fault', 'first named (s)', 'named by all (s)', 'failed', 'last failure (s)', 'failed once named'];
+    printTable(
+      'Broken paths',
+      head,
+      results.map(({ row }) => row),
+    );
+  },
+};
+
+await runTrial(trial, async () => {
   const labels = { app },
     metadata = { name: app },
     ports = [{ port: 80, targetPort: 8080, nodePort }];
@@ -169,18 +182,7 @@ try {
     assert(leader !== undefined && a !== undefined && b !== undefined, 'a host is missing');
     results.push(await inject(name, create(leader, a, b)));
   }
-} catch (error) {
-  printLogs(peers);
-  throw error;
-} finally {
-  const head = ['fault', 'first named (s)', 'named by all (s)', 'failed', 'last failure (s)', 'failed once named'];
-  printTable(
-    'Broken paths',
-    head,
-    results.map(({ row }) => row),
-  );
-  await cluster.close();
-}
+});
 assert(results.length > 0, `no such fault; choose from ${Object.keys(faults).join(', ')}`);
 assert(
   results.every(({ held }) => held),

@@ -3,14 +3,15 @@
 // writers' longest pauses. Arguments: the number of backups, and classes. Needs root, Docker, QEMU, restic and PostgreSQL.
 
 import { once } from 'node:events';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
+import { stopVolumes } from './volumes/teardown.ts';
 
 const [rounds = '20', ...named] = process.argv.slice(2);
 const classes = named.length > 0 ? named : ['replicated', 'local'];
@@ -41,7 +42,15 @@ const shoal = (...args) => first.ok([...shoalCommand, ...args, '--key-file', key
 const project = projectFolder(first, first.kubeconfig, 'shop');
 const writers = [];
 
-try {
+const trial = {
+  cluster,
+  async beforeClose() {
+    for (const { stop } of writers) stop();
+    await stopVolumes(peers);
+  },
+};
+
+await runTrial(trial, async () => {
   await deploy();
   for (const service of classes)
     for (const kind of Object.keys(kinds)) writers.push(startWriter(await containerOf('shop', service), service, kind));
@@ -55,18 +64,7 @@ try {
     await first.ok([...shoalCommand, 'backup', 'drill', '--kubeconfig', first.kubeconfig]),
     'its command succeeded',
   );
-} catch (error) {
-  printLogs(peers);
-  console.log(await first.kubectl('get', 'pods,events', '-A').catch(String));
-  throw error;
-} finally {
-  for (const { stop } of writers) stop();
-  await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  for (const { docker } of peers)
-    for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).remove({ force: true });
-  for (const { kubeconfig } of peers) await stopReplicatedVolumes(dirname(kubeconfig), console.log);
-  await cluster.close();
-}
+});
 
 async function deploy() {
   await Promise.all(peers.map((peer) => peer.ok(['sh', join(import.meta.dirname, 'guestbook', 'make-postgres.sh')])));

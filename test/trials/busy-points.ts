@@ -14,6 +14,7 @@ import { assert } from '../../cluster/assert.ts';
 import { pointLimits } from '../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { createSession } from '../../runtime/storage/tasks/session.ts';
+import { runTrial } from './runner/trial.ts';
 
 interface Database {
   /** Starts the load, and returns the process to pause. */
@@ -143,9 +144,9 @@ async function tryPoints(handle: string, database: Database): Promise<void> {
 
 chmodSync(dir, 0o1777);
 mkdirSync(join(dir, 'volumes/restored'), { recursive: true });
-try {
+const trial = { afterClose: () => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }) };
+
+await runTrial(trial, async () => {
   for (const [name, database] of Object.entries({ postgres, sqlite }))
     if (name === (only ?? name)) await tryPoints(name, database).finally(() => stops.pop()?.());
-} finally {
-  rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
-}
+});

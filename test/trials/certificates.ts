@@ -7,11 +7,12 @@ import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
 import { tlsAcmeAnnotation } from '../../cluster/objects/network/acme.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { service, webSpec, workload } from '../e2e/three-hosts/fixtures.ts';
 import { startGate } from './acme/gate.ts';
 import { startPebble } from './acme/pebble.ts';
 import { makeTraefik } from './acme/traefik.ts';
+import { runTrial } from './runner/trial.ts';
 
 const virtualIP = '10.88.0.100',
   lifetimeSeconds = 210;
@@ -129,7 +130,25 @@ async function addRange() {
   say('with a load balancer range, the virtual IP and the nodes still serve');
 }
 
-try {
+const trial = {
+  cluster,
+  async explain() {
+    console.log(pebble?.log().slice(-3_000));
+    console.log(await first.kubectl('-n', 'shoal-ingress', 'logs', 'daemonset/traefik', '--tail=5').catch(String));
+  },
+  report: () =>
+    printTable(
+      'orders',
+      ['case', 'leaders killed', 'orders'],
+      rows.map((row) => row.map(String)),
+    ),
+  beforeClose() {
+    gate?.close();
+    pebble?.close();
+  },
+};
+
+await runTrial(trial, async () => {
   pebble = await startPebble(router, { lifetimeSeconds });
   gate = startGate(router, pebble);
   for (const { docker } of peers) await makeTraefik(docker);
@@ -152,24 +171,4 @@ try {
   await first.kubectl('delete', 'ingress', 'shop');
   await tryWrongDomains();
   say(await shoal('status'));
-} catch (error) {
-  printLogs(peers);
-  console.log(pebble?.log().slice(-3_000));
-  for (const args of [
-    ['get', 'pods', '-A'],
-    ['-n', 'shoal-ingress', 'logs', 'daemonset/traefik', '--tail=5'],
-  ]) {
-    console.log(await first.kubectl(...args).catch(String));
-  }
-  console.log(await shoal('status').catch(String));
-  throw error;
-} finally {
-  printTable(
-    'orders',
-    ['case', 'leaders killed', 'orders'],
-    rows.map((row) => row.map(String)),
-  );
-  gate?.close();
-  pebble?.close();
-  await cluster.close();
-}
+});

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0] });
 const first = cluster.peer(1),
@@ -73,7 +74,12 @@ async function use(version: string): Promise<void> {
   assert.is(new Set(posts).size, posts.length, 'a number was given twice');
 }
 
-try {
+const trial = {
+  cluster,
+  beforeClose: () => first.kubectl('delete', 'namespace', 'blog', '--timeout=1m').catch(console.log),
+};
+
+await runTrial(trial, async () => {
   await first.ok(['sh', join(import.meta.dirname, 'guestbook', 'make-postgres.sh')]);
   writeProject('v1', 'db');
   await compose.ok('up', '-d', '--build');
@@ -113,10 +119,4 @@ try {
   await type('docker compose up -d --build');
   await use('v2');
   console.log(`All ${posts.length} rows and files are there, after ${commands} commands.`);
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  await first.kubectl('delete', 'namespace', 'blog', '--timeout=1m').catch(console.log);
-  await cluster.close();
-}
+});

@@ -28,6 +28,7 @@ import { buildJudge } from './consistency/judge.ts';
 import { plants } from './consistency/patches.ts';
 import { faultsOn, rounds } from './consistency/rounds.ts';
 import { openHosts, startOffice } from './consistency/stage.ts';
+import { runTrial } from './runner/trial.ts';
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -213,7 +214,14 @@ async function close(): Promise<void> {
 }
 
 endWithUs({ close, kill: () => undefined });
-try {
+const trial = {
+  stage: { close },
+  beforeClose() {
+    if (flags.history) writeFileSync(flags.history, facts.map((fact) => `${JSON.stringify(fact)}\n`).join(''));
+  },
+};
+
+await runTrial(trial, async () => {
   office = await startOffice(rig);
   await deploy();
   const servers = peers.filter(({ node }) => !node.isWitness).map(({ ip }) => ip);
@@ -235,7 +243,4 @@ try {
   if (healing.length === 0) for (const each of databases) await until('the last lists', each.readAll, patienceMs);
   else for (const peer of peers) console.log(`── ${peer.name}\n${peer.peerLog().slice(-3_000)}`);
   report(healing);
-} finally {
-  if (flags.history) writeFileSync(flags.history, facts.map((fact) => `${JSON.stringify(fact)}\n`).join(''));
-  await close();
-}
+});

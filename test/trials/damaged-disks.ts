@@ -8,9 +8,9 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { printLogs } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { cutPowerOf } from './hosts/disks.ts';
+import { runTrial } from './runner/trial.ts';
 import { expectRows, startDatabaseCluster } from './volumes/database.ts';
 import { mountFailingDisk, writeColdFiles } from './volumes/failing-disk.ts';
 import type { ColdFile, FailingDisk } from './volumes/failing-disk.ts';
@@ -43,7 +43,7 @@ async function boot(peers: readonly HostPeer[]): Promise<void> {
   await Promise.all(peers.map((peer) => peer.start()));
 }
 
-try {
+await runTrial({ cluster }, async () => {
   const database = await cluster.addDatabase('db', 'replicated', '512Mi', 'Deployment');
   await database.sql('create extension amcheck; create table rows (id int primary key, filler text)');
   const files = await writeColdFiles(database, servers[0], damagedFiles + 4);
@@ -110,11 +110,4 @@ try {
   const { code, stderr } = await cluster.shoal('volume', 'compare', 'data-db-0');
   assert(code === 0, stderr);
   console.log(`all ${files.length} files match their checksums, pg_amcheck is clean, and the copies are equal`);
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(JSON.stringify(await cluster.volumes().catch(String), null, 1));
-  console.log(await cluster.peer(1).kubectl('describe', 'pvc').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});

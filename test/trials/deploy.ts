@@ -8,8 +8,9 @@ import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import type { Output } from '../e2e/cluster.ts';
-import { printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { eventually } from '../e2e/three-hosts/fixtures.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0] });
 const first = cluster.peer(1),
@@ -112,7 +113,12 @@ const client = `let sent = 0, failed = 0, done = false;
     if (!(await fetch('${url}', { signal: AbortSignal.timeout(10_000) }).then(async (answer) => answer.ok && await answer.text(), () => false))) failed++;
   console.log(JSON.stringify({ sent, failed }));`;
 
-try {
+const trial = {
+  cluster,
+  beforeClose: () => first.kubectl('delete', 'namespace', 'notes', '--timeout=2m').catch(console.log),
+};
+
+await runTrial(trial, async () => {
   writeProject('v1', { extra: { idle: { image: busybox, command: 'sleep 9999', init: true } } });
   assert.match(await deployed(), /web +10\.88\.0\.\d:8088/);
   await serves('v1');
@@ -150,11 +156,4 @@ try {
   console.log(`requests: ${totals}`);
   assert.match(totals, /"sent":[1-9]\d+,"failed":0/);
   await applyPrinted();
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(await kubectl('get', 'pods,events', '-o', 'wide').catch(String));
-  throw error;
-} finally {
-  await first.kubectl('delete', 'namespace', 'notes', '--timeout=2m').catch(console.log);
-  await cluster.close();
-}
+});

@@ -13,6 +13,7 @@ import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { service, webSpec, workload } from '../e2e/three-hosts/fixtures.ts';
 import { startPebble } from './acme/pebble.ts';
 import { makeTraefik } from './acme/traefik.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
 const { router, peers } = cluster,
@@ -72,7 +73,16 @@ async function sayIdleCpu(when) {
 }
 
 let pebble;
-try {
+const trial = {
+  cluster,
+  async report() {
+    console.log((await shoal('ingress', 'domains').catch(String)).replaceAll(/^.* is served over .*\n?/gm, ''));
+    say(`${pebble?.orders()} orders`);
+  },
+  beforeClose: () => pebble?.close(),
+};
+
+await runTrial(trial, async () => {
   pebble = await startPebble(router);
   await Promise.all(peers.map(({ docker }) => makeTraefik(docker)));
   await shoal(
@@ -121,9 +131,4 @@ try {
   say(`all 20 are named, and ${failed.length} of ${statuses.length} requests to the others failed`);
   assert.equal(failed, []);
   await sayIdleCpu('with 200 domains');
-} finally {
-  console.log((await shoal('ingress', 'domains').catch(String)).replaceAll(/^.* is served over .*\n?/gm, ''));
-  say(`${pebble?.orders()} orders`);
-  pebble?.close();
-  await cluster.close();
-}
+});

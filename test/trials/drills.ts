@@ -7,10 +7,11 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { drillScratch } from '../../runtime/host/data-layout.ts';
-import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
+import { stopVolumes } from './volumes/teardown.ts';
 
 const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1);
 assert(postgresBin !== undefined, 'install the package postgresql');
@@ -44,7 +45,15 @@ const heard = () =>
     .flatMap((line) => (line.endsWith('}') && JSON.parse(line).problems) || [])
     .filter(({ reason }) => reason === 'DrillFailed');
 
-try {
+const trial = {
+  cluster,
+  async beforeClose() {
+    receiver.kill();
+    await stopVolumes(peers);
+  },
+};
+
+await runTrial(trial, async () => {
   await deploy();
   await passes();
 
@@ -89,18 +98,7 @@ try {
   await shoalOk('backup', 'schedule', '--now');
   await fails('a damaged file system', /saved from a damaged file system: Unattached inode/);
   console.log(await shoalOk('status').catch(String));
-} catch (error) {
-  printLogs(peers);
-  console.log(await first.kubectl('get', 'pods,events', '-A').catch(String));
-  throw error;
-} finally {
-  receiver.kill();
-  await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  for (const { docker } of peers)
-    for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).remove({ force: true });
-  for (const { kubeconfig } of peers) await stopReplicatedVolumes(dirname(kubeconfig), console.log);
-  await cluster.close();
-}
+});
 
 async function passes() {
   console.log(await shoalOk('backup', 'drill'));

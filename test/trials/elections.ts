@@ -14,6 +14,7 @@ import { mountDisk } from './hosts/disks.ts';
 import { slowLinks } from './hosts/slow-links.ts';
 import { longestPauseMs, lostWrites, startWrites } from './load/write-load.ts';
 import type { Ack } from './load/write-load.ts';
+import { runTrial } from './runner/trial.ts';
 
 interface Stage extends HostCluster {
   readonly acks: readonly Ack[];
@@ -161,7 +162,7 @@ async function play(
     },
   });
   const stopWrites = startWrites(cluster, acks);
-  try {
+  return runTrial({ cluster, report: () => printLogs(cluster.peers), beforeClose: stopWrites }, async () => {
     await until('the first writes', () => acks.length > 30, patienceMs);
     const before = await statusOf(await leaderOf(cluster)),
       from = acks.length;
@@ -174,11 +175,7 @@ async function play(
       row: [name, String(elections), String(pauseMs), `${lost} of ${acks.length}`, note],
       held: lost === 0 && (pauseMsMax === undefined ? elections === 0 : pauseMs <= pauseMsMax),
     };
-  } finally {
-    stopWrites();
-    printLogs(cluster.peers);
-    await cluster.close();
-  }
+  });
 }
 
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(parts),

@@ -11,9 +11,10 @@ import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
 import { watchdogDir } from '../../runtime/engines/watchdog.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
 import { printTable, sizeFrom } from '../../bench/figures.ts';
+import { runTrial } from './runner/trial.ts';
 
 /** `run` is drawn when the container starts. All hosts share one kernel, and so one uptime. */
 interface Line {
@@ -48,7 +49,17 @@ const faults: Readonly<Record<string, Fault>> = {
 async function main(): Promise<void> {
   const leaseSeconds = sizeFrom('SHOAL_LEASE_SECONDS', 15);
   const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
-  try {
+  let owners: string[] = [];
+  const trial = {
+    cluster,
+    async beforeClose() {
+      owners = await Promise.all(cluster.peers.map(({ dir }) => createNetworkIdentity(join(dir, 'shoal'))));
+    },
+    afterClose() {
+      for (const owner of owners) rmSync(watchdogDir('', owner), { recursive: true, force: true });
+    },
+  };
+  await runTrial(trial, async () => {
     await cluster.peer(1).apply(statefulSet(cluster.router.dir, leaseSeconds));
     await settled(cluster);
     const rows: string[][] = [];
@@ -63,14 +74,7 @@ async function main(): Promise<void> {
     const turns = lines.filter(({ run }, n) => run !== lines[n - 1]?.run).map(({ run }) => run);
     if (new Set(turns).size !== turns.length) throw new Error('two containers wrote at the same time');
     console.log(`  ${lines.length} lines from ${turns.length} containers, with no overlap`);
-  } catch (error) {
-    printLogs(cluster.peers);
-    throw error;
-  } finally {
-    const owners = await Promise.all(cluster.peers.map(({ dir }) => createNetworkIdentity(join(dir, 'shoal'))));
-    await cluster.close();
-    for (const owner of owners) rmSync(watchdogDir('', owner), { recursive: true, force: true });
-  }
+  });
 }
 
 async function failOver(cluster: HostCluster, fault: Fault): Promise<string[]> {

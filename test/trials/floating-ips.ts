@@ -6,8 +6,9 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printTable } from '../../bench/figures.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { service, webSpec, workload } from '../e2e/three-hosts/fixtures.ts';
+import { runTrial } from './runner/trial.ts';
 
 const virtualIP = '10.88.0.100';
 const flags = ['--virtual-ip', virtualIP, '--load-balancer-range', '10.88.0.101-10.88.0.110'];
@@ -71,7 +72,16 @@ async function measure(title, owner, strike, recover) {
 const signal = (peer, name) =>
   process.kill(Number.parseInt(readFileSync(join(dirname(peer.kubeconfig), 'pid'), 'utf8'), 10), name);
 
-try {
+const trial = {
+  cluster,
+  report: () =>
+    printTable('longest time between two answers, in seconds', ['the holder', ...answeredAtMs.keys()], rows),
+  beforeClose() {
+    for (const client of clients) client.kill();
+  },
+};
+
+await runTrial(trial, async () => {
   await cluster
     .peer(1)
     .apply(
@@ -128,11 +138,4 @@ try {
   const held = async () =>
     (await Promise.all(cluster.peers.map((peer) => peer.ok(['ip', '-4', 'address'])))).join().match(/eth0:shoal/g);
   await until('one holder for each address', async () => (await held())?.length === 3, 10_000);
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  for (const client of clients) client.kill();
-  printTable('longest time between two answers, in seconds', ['the holder', ...answeredAtMs.keys()], rows);
-  await cluster.close();
-}
+});

@@ -7,12 +7,13 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { count, printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { mountDisk } from './hosts/disks.ts';
 import { web } from './load/applications.ts';
 import { answerTimeoutMs, startLoad } from './load/traffic-load.ts';
 import type { Sample } from './load/traffic-load.ts';
+import { runTrial } from './runner/trial.ts';
 
 const namedWithinMs = 15_000;
 const app = 'shop',
@@ -138,7 +139,27 @@ async function freeze(
 
 const roles = process.argv.length > 2 ? process.argv.slice(2) : ['follower', 'leader'],
   results = [];
-try {
+const trial = {
+  cluster,
+  report: () =>
+    printTable(
+      'A frozen disk, and the requests that failed once it was named',
+      [
+        'disk of',
+        'first named (s)',
+        'named by all (s)',
+        'Service, healthy nodes',
+        'API, healthy nodes',
+        'Service, frozen node',
+      ],
+      results.map(({ row }) => row),
+    ),
+  beforeClose() {
+    for (const disk of disks.values()) disk.thaw();
+  },
+};
+
+await runTrial(trial, async () => {
   assert(
     roles.every((role) => role === 'follower' || role === 'leader'),
     'choose from: follower, leader',
@@ -176,25 +197,7 @@ try {
     assert(victim !== undefined, 'there is no leader');
     results.push(await freeze(role, victim));
   }
-} catch (error) {
-  printLogs(peers);
-  throw error;
-} finally {
-  printTable(
-    'A frozen disk, and the requests that failed once it was named',
-    [
-      'disk of',
-      'first named (s)',
-      'named by all (s)',
-      'Service, healthy nodes',
-      'API, healthy nodes',
-      'Service, frozen node',
-    ],
-    results.map(({ row }) => row),
-  );
-  for (const disk of disks.values()) disk.thaw();
-  await cluster.close();
-}
+});
 assert(
   results.every(({ held }) => held),
   'the disk was named late, or a request failed after it was',

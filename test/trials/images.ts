@@ -14,11 +14,12 @@ import { startContainerd } from '../containerd.ts';
 import type { Containerd } from '../containerd.ts';
 import { busybox, makeBusybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, peerOn, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
+import { patienceMs, peerOn, shoalCommand } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { startHosts } from '../e2e/hosts.ts';
 import { removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { runTrial } from './runner/trial.ts';
 
 const hosts = await startHosts({ lans: [0, 0, 0, 0], inMemory: true });
 const peers = hosts.all.map(peerOn),
@@ -235,17 +236,17 @@ async function loseRegistry(apps: readonly Application[]): Promise<void> {
   say(await host(1).kubectl('get', 'events', '--field-selector=reason=RegistryUnavailable'));
 }
 
-try {
+const trial = {
+  cluster: { peers, close: hosts.close },
+  async beforeClose() {
+    await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
+    await Promise.all(daemons.map((daemon) => daemon.close()));
+    for (const { dir } of peers) await removePodVolumes({ dir: join(dir, 'shoal'), log: console.log });
+  },
+};
+
+await runTrial(trial, async () => {
   const [apps] = await Promise.all([applications(), found()]);
   await loseEachHost(apps);
   await loseRegistry(apps);
-} catch (error) {
-  printLogs(peers);
-  console.log(await host(2).kubectl('get', 'events', '--field-selector=type=Warning').catch(String));
-  throw error;
-} finally {
-  await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  await Promise.all(daemons.map((daemon) => daemon.close()));
-  for (const { dir } of peers) await removePodVolumes({ dir: join(dir, 'shoal'), log: console.log });
-  await hosts.close();
-}
+});

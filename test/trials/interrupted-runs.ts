@@ -19,6 +19,7 @@ import { createLimitedCgroup, hierarchies, removeCgroup } from '../../runtime/ri
 import { until } from '../until.ts';
 import { startMachines } from './hosts/machines.ts';
 import { buildRelease } from './hosts/release.ts';
+import { runTrial } from './runner/trial.ts';
 
 const { values, positionals } = parseArgs({
   options: { runs: { type: 'string', default: '20' }, seed: { type: 'string', default: '1' } },
@@ -172,7 +173,7 @@ async function interrupt(number, afterMs) {
   return !hasEnded;
 }
 
-try {
+await runTrial({ stage: machines, beforeClose: () => removeCgroup(cgroup) }, async () => {
   await install();
   const checkBystanders = await startBystanders();
   const startMs = performance.now();
@@ -190,7 +191,4 @@ try {
   await compare();
   assert.is(changes, 0, 'the computer has changed');
   console.log(`${before.length} facts about the computer are as before, and the bystanders are unharmed`);
-} finally {
-  await removeCgroup(cgroup);
-  await machines.close();
-}
+});

@@ -9,9 +9,10 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { printTable } from '../../bench/figures.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { web } from './load/applications.ts';
+import { runTrial } from './runner/trial.ts';
 
 /** `named` waits until `shoal status` on another host has this text. */
 type Interruption = (victim: HostPeer, named: (text: string) => Promise<void>) => Promise<void>;
@@ -71,7 +72,12 @@ const podNames = async (): Promise<string[]> =>
   (await cluster.readyPods('app', 6)).map(({ metadata }) => metadata.name);
 
 const rows: string[][] = [];
-try {
+const trial = {
+  cluster,
+  report: () => printTable('Short interruptions', ['interruption', 'named after (s)', 'replicas moved'], rows),
+};
+
+await runTrial(trial, async () => {
   const labels = { app: 'shop' },
     template = { metadata: { labels }, spec: { containers: [web] } };
   const spec = { replicas: 6, selector: { matchLabels: labels }, template };
@@ -91,11 +97,7 @@ try {
     const after = await podNames();
     rows.push([name, namedAfter, String(before.filter((pod) => !after.includes(pod)).length)]);
   }
-} finally {
-  printLogs(cluster.peers);
-  printTable('Short interruptions', ['interruption', 'named after (s)', 'replicas moved'], rows);
-  await cluster.close();
-}
+});
 assert(
   rows.every((row) => row.at(-1) === '0'),
   'a replica moved',

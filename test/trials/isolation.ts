@@ -15,6 +15,7 @@ import { say } from './guestbook/stage.ts';
 import * as all from './isolation/accidents.ts';
 import { hasSeparateHierarchies } from './isolation/machines.ts';
 import { openStage, poll } from './isolation/stage.ts';
+import { runTrial } from './runner/trial.ts';
 
 const order = [
   'closedNamespace',
@@ -66,7 +67,13 @@ async function play(name, step) {
   rows.push([name, faults.length > 0 ? 'failed' : 'passed', requests, String(seen.longestMs), loadavg()[0].toFixed(1)]);
 }
 
-try {
+const trial = {
+  stage,
+  explain: () => printLogs(stage.machines),
+  report: () => printTable('Accidents', ['accident', 'outcome', 'failed requests', 'slowest (ms)', 'load'], rows),
+};
+
+await runTrial(trial, async () => {
   await stage.begin();
   // No visitor comes yet: a node's own address may refuse them while its peer restarts, and there is no virtual IP.
   const before = await siteContainers();
@@ -74,10 +81,4 @@ try {
   assert.is(await siteContainers(), before, "the site's containers after the peers' upgrade");
   await play('finishUpgrade', finishUpgrade);
   for (const name of chosen) await play(name, all[name]);
-} catch (error) {
-  printLogs(stage.machines);
-  throw error;
-} finally {
-  await stage.close();
-  printTable('Accidents', ['accident', 'outcome', 'failed requests', 'slowest (ms)', 'load'], rows);
-}
+});

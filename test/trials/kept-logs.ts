@@ -6,7 +6,8 @@ import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], workers: 2, docker: true, runtime: process.argv[2] });
 const member = cluster.peer(1),
@@ -54,7 +55,7 @@ function endsIn(output) {
   });
 }
 
-try {
+await runTrial({ cluster }, async () => {
   await member.kubectl('cordon', member.name);
   await deploy('one');
   const command = ['logs', '--timestamps', '--no-log-prefix'],
@@ -85,10 +86,4 @@ try {
   await member.kubectl('delete', 'namespace', 'night');
   await deploy('three');
   assert.equal(endsIn(await shoal.ok(...command)), ['three three'], 'a later namespace of the same name');
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(await shoal.ok('ps', '-a').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});

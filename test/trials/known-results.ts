@@ -18,6 +18,7 @@ import { parse } from 'yaml';
 import { printTable } from '../../bench/figures.ts';
 import type { ScenarioResult } from '../../sim/scenario/runner/result.ts';
 import { testChecker } from './known-results/checker.ts';
+import { runTrial } from './runner/trial.ts';
 
 const root = join(import.meta.dirname, '../..');
 const lostWrites = /^lost \d+ of \d+ acknowledged writes/;
@@ -109,7 +110,20 @@ if (chosen.some(({ name }) => name === 'etcd')) {
 const isMissing = (image: string): boolean => !succeeds('docker', 'image', 'inspect', image);
 const standIns = [...new Set(chosen.flatMap(({ images }) => images))].filter(isMissing);
 const rows: string[][] = [];
-try {
+const trial = {
+  report: () =>
+    printTable(
+      'Known results',
+      ['scenario', 'version', 'runs', 'passed', 'found the fault', 'other', 'as known'],
+      rows,
+    ),
+  afterClose() {
+    // Under its public name, a stand-in would be taken for the real image.
+    if (standIns.length > 0) spawnSync('docker', ['rmi', ...standIns]);
+  },
+};
+
+await runTrial(trial, async () => {
   execFileSync(join(import.meta.dirname, 'known-results/make-images.sh'), standIns, { stdio: 'inherit' });
   for (const scenario of chosen) {
     const outcomes = await play(scenario);
@@ -120,8 +134,4 @@ try {
     const counts = [outcomes.length, count('passed'), count('found'), count('other')].map(String);
     rows.push([scenario.id, versionOf(scenario), ...counts, isAsKnown ? 'yes' : 'NO']);
   }
-} finally {
-  // Under its public name, a stand-in would be taken for the real image.
-  if (standIns.length > 0) spawnSync('docker', ['rmi', ...standIns]);
-  printTable('Known results', ['scenario', 'version', 'runs', 'passed', 'found the fault', 'other', 'as known'], rows);
-}
+});

@@ -8,7 +8,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { programOf } from '../scripts/programs.ts';
 import { coreTrials } from './runner/core.ts';
-import { formerTrials } from './runner/former.ts';
+import { formerTrials, mergedTrials } from './runner/former.ts';
 import { listing } from './runner/listing.ts';
 import { missingFor, openingComment } from './runner/needs.ts';
 import { cleanCommit, comingVersion, lastPasses, recordPass } from './runner/passes.ts';
@@ -20,10 +20,17 @@ const names = readdirSync(import.meta.dirname)
   .filter((file) => file.endsWith('.ts') && file !== 'main.ts')
   .map((file) => file.slice(0, -3))
   .sort();
-const [wanted, ...args] = process.argv.slice(2);
+const [wanted, ...args] = currentArguments(process.argv.slice(2));
 const isSeries = wanted === undefined || wanted === 'core';
 
 const summary = (name) => openingComment(pathOf(name)).split(/(?<=\.) /)[0];
+
+function currentArguments(typed) {
+  if (!Object.hasOwn(mergedTrials, typed[0])) return typed;
+  const current = mergedTrials[typed[0]](typed.slice(1));
+  console.error(`The trial ${typed[0]} is now \`npm run trial -- ${current.join(' ')}\`.`);
+  return current;
+}
 
 function start(name) {
   const missing = missingFor(pathOf(name));

@@ -16,6 +16,7 @@ import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
 import { shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const { values, positionals } = parseArgs({ options: { 'no-move': { type: 'boolean' } }, allowPositionals: true });
 const files = Number(positionals[0] ?? 20_000);
@@ -80,7 +81,7 @@ n=0; while :; do n=$$((n + 1)); echo $$n 1<>first; echo $$n 1<>second; sleep 0.0
 const app = { image: busybox, command: ['sh', '-c', writer], restart: 'always', volumes: ['data:/data'] };
 const volumes = { data: { 'x-shoal': { class: 'local', size: `${Math.ceil(files / 8) + 100}Mi` } } };
 
-try {
+await runTrial({ cluster }, async () => {
   const key = join(host.dir, 'key');
   const destination = ['--repository', join(host.dir, 'repository'), '--key-file', key];
   const backup = join(host.dir, 'photos.backup');
@@ -114,6 +115,4 @@ try {
 
   if (!values['no-move']) await moveAndCompare();
   assert(pausedSeconds <= 2, `the backup paused the pod for ${pausedSeconds} s`);
-} finally {
-  await cluster.close();
-}
+});

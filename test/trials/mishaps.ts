@@ -7,26 +7,22 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { assert, present } from '../../cluster/assert.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
 import { ms } from '../../bench/figures.ts';
+import { runTrial } from './runner/trial.ts';
 
 const apiName = 'api.shoal.test',
   nodePort = 30_080;
 
 async function main(): Promise<void> {
   const cluster = await startHostCluster({ lans: [0, 0, 0], flags: ['--tls-san', apiName] });
-  try {
+  await runTrial({ cluster }, async () => {
     await deploy(cluster);
     await restoreVoter(cluster);
     await startAlone(cluster);
     await wipe(cluster.peer(3));
-  } catch (error) {
-    printLogs(cluster.peers);
-    throw error;
-  } finally {
-    await cluster.close();
-  }
+  });
 }
 
 async function deploy(cluster: HostCluster): Promise<void> {

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
 import { startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const mebibytes = Number(process.argv[2] ?? 5) * 1024;
 const cluster = await startHostCluster({ lans: [0] });
@@ -35,7 +36,7 @@ async function measured(
   assert.ok(peakBytes > 0 && peakBytes < 200e6, 'the memory of the command');
 }
 
-try {
+await runTrial({ cluster }, async () => {
   const services = { app: { image: busybox, volumes: ['data:/data'] } };
   write({ 'compose.yaml': { services, volumes: { data: { 'x-shoal': { size: `${mebibytes + 1024}Mi` } } } } });
   const [sent, received] = [createHash('sha1'), createHash('sha1')];
@@ -59,6 +60,4 @@ try {
     for await (const entry of entries) for await (const chunk of entry) received.update(chunk);
   });
   assert.is(received.digest('hex'), sent.digest('hex'));
-} finally {
-  await cluster.close();
-}
+});

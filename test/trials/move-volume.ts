@@ -4,7 +4,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 
 const claim = 'data-db-0',
@@ -16,7 +17,7 @@ const shoal = (...args) => asked.ok(command(args));
 const volumeProblems = async () =>
   JSON.parse(await shoal('status', '-o', 'json')).problems.filter(({ reason }) => reason.startsWith('Volume'));
 
-try {
+await runTrial({ cluster, beforeClose: () => void load?.stop() }, async () => {
   const database = await cluster.addDatabase('db', 'local', '256Mi');
   await database.sql('create table rows (id int primary key, filler text)');
   load = database.commitRows();
@@ -32,14 +33,7 @@ try {
     'rows were lost',
   );
   console.log(`all ${load.acknowledged.length} rows are there`);
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(await shoal('volume').catch(String), await asked.kubectl('get', 'events', '-A').catch(String));
-  throw error;
-} finally {
-  void load?.stop();
-  await cluster.close();
-}
+});
 
 async function move(database) {
   const owners = () =>

@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const promiseMs = 120_000;
 const secret = 'hunter2';
@@ -33,7 +34,9 @@ const received = () =>
 const heard = () =>
   received().flatMap(({ problems = [] }) => problems.map((each) => `${each.state} ${each.reason} ${each.subject}`));
 
-try {
+const trial = { cluster, explain: () => console.log(heard().join('\n')), beforeClose: () => receiver.kill() };
+
+await runTrial(trial, async () => {
   await subscribe();
   await troubleApplications();
   await loseMembers();
@@ -51,14 +54,7 @@ try {
     (await shoal(['notify'])).stdout,
   ];
   assert(!shown.join().includes(secret), 'a log, the status or `shoal notify` shows a URL');
-} catch (error) {
-  printLogs(peers);
-  console.log(heard().join('\n'));
-  throw error;
-} finally {
-  receiver.kill();
-  await cluster.close();
-}
+});
 
 async function ok(args, input) {
   const { code, stdout, stderr } = await shoal(args, input);

@@ -9,7 +9,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { pointLimits } from '../../cluster/limits/restore-points.ts';
@@ -17,11 +17,12 @@ import { readBackup } from '../../runtime/admin/backup/file.ts';
 import { readKeyFile } from '../../runtime/admin/backup/key.ts';
 import { repositoryAt } from '../../runtime/admin/backup/repository.ts';
 import { statFields } from '../../runtime/host/proc.ts';
-import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
+import { stopVolumes } from './volumes/teardown.ts';
 
 const [rounds = 10, megabytes = 2_000] = process.argv.slice(2, 4).map(Number);
 const areRequired = process.argv[4] === 'required';
@@ -55,7 +56,7 @@ const project = projectFolder(first, first.kubeconfig, 'shop');
 const pointsPath = '/shoal/v1/points/shop';
 let orders = 0;
 
-try {
+await runTrial({ cluster, beforeClose: () => stopVolumes(peers) }, async () => {
   await deploy();
   for (let round = 1; round <= rounds; round++) {
     await checkPoint(`point-${round}`);
@@ -63,17 +64,7 @@ try {
   }
   await loseNodeInPoint();
   await loseNodeInBackup();
-} catch (error) {
-  printLogs(peers);
-  console.log(await first.kubectl('get', 'pods,events', '-A').catch(String));
-  throw error;
-} finally {
-  await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-  for (const { docker } of peers)
-    for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).remove({ force: true });
-  for (const { kubeconfig } of peers) await stopReplicatedVolumes(dirname(kubeconfig), console.log);
-  await cluster.close();
-}
+});
 
 async function deploy() {
   const literal = (text) => text.split('$').join('$$');

@@ -6,9 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostCluster, HostPeer } from '../e2e/host-cluster.ts';
 import { ms } from '../../bench/figures.ts';
+import { runTrial } from './runner/trial.ts';
 
 const spec = {
   terminationGracePeriodSeconds: 1,
@@ -18,7 +19,7 @@ const spec = {
 async function main(): Promise<void> {
   const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
   const [first, second, third] = [cluster.peer(1), cluster.peer(2), cluster.peer(3)];
-  try {
+  await runTrial({ cluster }, async () => {
     await deploy(cluster);
     await countSurvivors(cluster, 'clean stop for 20 s', async () => {
       await third.stop();
@@ -33,12 +34,7 @@ async function main(): Promise<void> {
     });
     await countSurvivors(cluster, 'pause of 15 s', () => pause(third, 15_000), { replicasMayMove: true });
     await timeFailover(cluster, second);
-  } catch (error) {
-    printLogs(cluster.peers);
-    throw error;
-  } finally {
-    await cluster.close();
-  }
+  });
 }
 
 /** One bare pod and one replica on each host. */

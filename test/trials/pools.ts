@@ -16,10 +16,11 @@ import { parseArgs } from 'node:util';
 import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
 import { until } from '../until.ts';
 import { say } from './guestbook/stage.ts';
+import { runTrial } from './runner/trial.ts';
 import { forgetVolumes, killProcessesOf } from './volumes/power.ts';
 
 interface Answer {
@@ -134,7 +135,20 @@ async function cutOnce(address: string): Promise<number[]> {
   }
 }
 
-try {
+const trial = {
+  cluster,
+  async beforeClose() {
+    for (const peer of cluster.peers) {
+      await peer.stop('SIGKILL');
+      const containers = await peer.docker.listContainers({ all: true });
+      await Promise.allSettled(containers.map(({ Id }) => peer.docker.getContainer(Id).remove({ force: true })));
+      await killProcessesOf(peer);
+      await forgetVolumes(peer);
+    }
+  },
+};
+
+await runTrial(trial, async () => {
   await deploy();
   const address = await first.kubectl('-n', 'pools', 'get', 'service', 'db', '-o', 'jsonpath={.spec.clusterIP}');
   const rows: string[][] = [];
@@ -148,16 +162,4 @@ try {
   }
   printTable('Seconds until whole again; no row was lost', ['cut', ...kinds, 'load'], rows);
   assert.ok(longestMs <= recoveryMsMax, `the longest recovery took ${longestMs} ms`);
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  for (const peer of cluster.peers) {
-    await peer.stop('SIGKILL');
-    const containers = await peer.docker.listContainers({ all: true });
-    await Promise.allSettled(containers.map(({ Id }) => peer.docker.getContainer(Id).remove({ force: true })));
-    await killProcessesOf(peer);
-    await forgetVolumes(peer);
-  }
-  await cluster.close();
-}
+});

@@ -21,6 +21,7 @@ import { cutPowerOfAll } from './hosts/power.ts';
 import { buildRelease } from './hosts/release.ts';
 import { foundingRounds, moveIn, quietRounds, rounds } from './power-cut/rounds.ts';
 import { openSite } from './power-cut/site.ts';
+import { runTrial } from './runner/trial.ts';
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -122,16 +123,16 @@ async function play(name: string): Promise<void> {
 
 const site = await openSite(flags.alone ? ['a'] : ['a', 'b', 'c']);
 const release = flags.release ?? join(site.scratch, 'release');
-try {
+const trial = {
+  stage: site,
+  report: () =>
+    printTable(`Power cuts survived, seed ${flags.seed}`, ['command', 'machines', 'moment', 'typed again'], rows),
+};
+
+await runTrial(trial, async () => {
   await Promise.all([flags.release ?? buildRelease(release), site.writeProject()]);
   for (const [name, seconds] of chosen) {
     if (seconds !== undefined) durationsMs.set(name, 1_000 * Number(seconds));
     await play(name);
   }
-} catch (error) {
-  await site.printLogs().catch(console.error);
-  throw error;
-} finally {
-  printTable(`Power cuts survived, seed ${flags.seed}`, ['command', 'machines', 'moment', 'typed again'], rows);
-  await site.close();
-}
+});

@@ -16,6 +16,7 @@ import { printTable } from '../../bench/figures.ts';
 import { runScenario } from '../../sim/index.ts';
 import type { ScenarioResult } from '../../sim/scenario/runner/result.ts';
 import { exploreUntilFound } from '../sim/first-finding.ts';
+import { runTrial } from './runner/trial.ts';
 
 const root = join(import.meta.dirname, '../..');
 const runsMax = 50;
@@ -99,14 +100,18 @@ async function trySearch({ id, faulty, fixed }: (typeof bugs)[number]): Promise<
 }
 
 const rows: string[][] = [];
-try {
+const trial = {
+  report: () => printTable('Published bugs', ['bug', 'faulty', 'fixed', 'runs', 'repeats', 'the fix passes'], rows),
+  afterClose() {
+    if (values.programs === undefined) rmSync(programs, { recursive: true });
+  },
+};
+
+await runTrial(trial, async () => {
   for (const bug of chosen) {
     const found = bug.isSearched ? await trySearch(bug) : trySeeds(bug);
     const answers = [found?.repeats, found?.isFixed].map((is) => (is ? 'yes' : 'NO'));
     if (answers.includes('NO')) process.exitCode = 1;
     rows.push([bug.id, bug.faulty, bug.fixed, String(found?.runs ?? 'MISSED'), ...answers]);
   }
-} finally {
-  if (values.programs === undefined) rmSync(programs, { recursive: true });
-  printTable('Published bugs', ['bug', 'faulty', 'fixed', 'runs', 'repeats', 'the fix passes'], rows);
-}
+});

@@ -8,8 +8,8 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { printLogs } from '../e2e/host-cluster.ts';
 import { mountDisk } from './hosts/disks.ts';
+import { runTrial } from './runner/trial.ts';
 import { writeColdFile } from './volumes/damage.ts';
 import { expectRows, startDatabaseCluster } from './volumes/database.ts';
 import { createFaults } from './volumes/faults.ts';
@@ -19,7 +19,7 @@ const [seed = 1, faultCount = 30, skipped = 0] = process.argv.slice(2).map(Numbe
 
 const disks = new Map();
 const cluster = await startDatabaseCluster((peer) => disks.set(peer, mountDisk(peer, '2G')));
-try {
+await runTrial({ cluster }, async () => {
   const database = await cluster.addDatabase('db', 'replicated', '512Mi', 'Deployment');
   await database.sql('create extension amcheck; create table rows (id int primary key, filler text)');
   await writeColdFile(cluster, database);
@@ -46,14 +46,7 @@ try {
   console.log(
     `seed ${seed}: no row lost in ${faultCount - skipped} faults, pg_amcheck is clean, and the three copies are equal`,
   );
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(JSON.stringify(await cluster.volumes().catch(String), null, 1));
-  console.log(await cluster.peer(1).kubectl('describe', 'pod,pvc').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});
 
 /** Waits until all copies are in sync, and rows are committed. */
 async function settle(database, load) {

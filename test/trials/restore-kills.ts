@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 import { forgetVolumes, killProcessesOf } from './volumes/power.ts';
 
@@ -50,7 +51,7 @@ const victims = {
   'the local claims': async () => (await cluster.volumes()).find(({ claim }) => claim === 'shop/a').copies[0].node,
 };
 
-try {
+await runTrial({ cluster }, async () => {
   await deploy();
   await first.ok([...shoalCommand, 'backup', 'keygen', key]);
   const saved = await cluster.shoal(
@@ -68,13 +69,7 @@ try {
       if (kill.includes(process.argv[2] ?? '')) console.log(`Killed ${kill}: ${await round(step, afterMs, find)}.`);
     }
   }
-} catch (error) {
-  printLogs(peers);
-  console.log(await first.kubectl('get', 'pods,pvc,events', '-A', '-o', 'wide').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});
 
 async function round(step, afterMs, findVictim) {
   await run(() => kubectl('set', 'env', 'deployment/app', 'VERSION=later'));

@@ -8,6 +8,7 @@ import { requestOf } from '../../cluster/objects/kinds/requests.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const container = {
   name: 'web',
@@ -50,7 +51,7 @@ const visitor = `
   console.log(JSON.stringify(answers));`;
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
-try {
+await runTrial({ cluster }, async () => {
   const first = cluster.peer(1);
   const lost = cluster.peer(3);
   const nodesUsed = async () => new Set((await cluster.readyPods('app=web', 3)).map(({ spec }) => spec.nodeName)).size;
@@ -94,6 +95,4 @@ try {
   const moves = await first.kubectl('get', 'events', '--field-selector', 'reason=Rebalanced');
   console.log(moves);
   assert.match(moves, 'as the scheduling policy proposed');
-} finally {
-  await cluster.close();
-}
+});

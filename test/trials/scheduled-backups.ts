@@ -4,13 +4,14 @@
 
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../cluster/assert.ts';
-import { stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
+import { stopVolumes } from './volumes/teardown.ts';
 
 const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1);
 assert(postgresBin !== undefined, 'install the package postgresql');
@@ -48,8 +49,8 @@ async function withCluster(options, work) {
     return router.ok(['env', ...variables, join(postgresBin, program), ...args]);
   };
   const get = async (...args) => JSON.parse(await first.kubectl('get', ...args, '-o', 'json'));
-  try {
-    return await work({
+  return runTrial({ cluster, beforeClose: () => stopVolumes(peers) }, () =>
+    work({
       ...cluster,
       first,
       client,
@@ -58,18 +59,8 @@ async function withCluster(options, work) {
       sql: (text) => client('psql', '-XAtq', '--command', text),
       volumeOf: async (claim) => get('pv', (await get('pvc', claim)).spec.volumeName),
       readFiles: () => first.kubectl('exec', 'web-0', '--', 'md5sum', '/site/index.html', '/disk/sparse'),
-    });
-  } catch (error) {
-    printLogs(peers);
-    console.log(await first.kubectl('get', 'pods,pvc,pv,events', '-A').catch(String));
-    throw error;
-  } finally {
-    await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-    for (const { docker } of peers)
-      for (const { Id } of await docker.listContainers()) await docker.getContainer(Id).remove({ force: true });
-    for (const { kubeconfig } of peers) await stopReplicatedVolumes(dirname(kubeconfig), console.log);
-    await cluster.close();
-  }
+    }),
+  );
 }
 
 async function takeOver({ peers, first, shoal }) {

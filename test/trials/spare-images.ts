@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, startHostCluster } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0], workers: 1, docker: true, runtime: process.argv[2] });
 const [member, worker] = cluster.peers,
@@ -24,7 +25,7 @@ const specOf = (name, more) => ({
   ...more,
 });
 
-try {
+await runTrial({ cluster }, async () => {
   // Only the member has a registry at this address.
   const config = join(member.dir, 'registry.json'),
     storage = { filesystem: { rootdirectory: join(member.dir, 'registry') } };
@@ -107,10 +108,4 @@ try {
   );
   const { status } = await moveTo(member, worker);
   assert.is.not(status.containerStatuses[0].imageID, before.status.containerStatuses[0].imageID, 'the tag has moved');
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(await kubectl('get', 'pods,events', '-o', 'wide').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});

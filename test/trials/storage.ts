@@ -12,6 +12,7 @@ import { busybox, busyboxFiles, finished } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';
 import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { mountDisk } from './hosts/disks.ts';
+import { runTrial } from './runner/trial.ts';
 
 let dataDisk;
 const cluster = await startHostCluster({
@@ -213,7 +214,7 @@ const parts = {
   },
 };
 
-try {
+await runTrial({ cluster }, async () => {
   for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(parts)) {
     console.log(name);
     await parts[name]().catch(async (error) => {
@@ -223,6 +224,4 @@ try {
     });
     await peer.kubectl('delete', 'pods,pvc', '--all', '--timeout=60s');
   }
-} finally {
-  await cluster.close();
-}
+});

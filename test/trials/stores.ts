@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { table } from '../../runtime/cli/status.ts';
-import { printLogs } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 import { cutPlainDisk } from './stores/plain-disk.ts';
 import { stores } from './stores/reports.ts';
 import type { Outcome, Store } from './stores/reports.ts';
@@ -59,7 +59,7 @@ async function tryOnShoal(): Promise<void> {
   );
   if (failovers + backups + points === 0) return;
   const cluster = await startDatabaseCluster();
-  try {
+  await runTrial({ cluster }, async () => {
     const stage = await deployStores(cluster, { tools, reports, journalsData: flags['data-journal'] });
     for (let round = 0; round < Math.max(failovers, backups, points); round += 1) {
       if (round < failovers) record('failover', await stage.failOver(round % 2 === 1));
@@ -70,14 +70,7 @@ async function tryOnShoal(): Promise<void> {
       if (round < backups) record('backup', await stage.restoreBackup(true));
       if (round < points) record('point', await stage.restorePoint(true));
     }
-  } catch (error) {
-    printLogs(cluster.peers);
-    console.log((await cluster.shoal('volume')).stdout);
-    console.log(await cluster.peer(1).kubectl('get', 'pods,events', '-A').catch(String));
-    throw error;
-  } finally {
-    await cluster.close();
-  }
+  });
 }
 
 function record(kind: Kind, outcomes: Outcome[]): void {

@@ -9,7 +9,8 @@ import { agentList } from '../../actors/agents/list.ts';
 import { leaderUnits } from '../../actors/leader/leader.ts';
 import { assert } from '../../cluster/assert.ts';
 import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 
 const [word = ''] = process.argv.slice(2);
@@ -25,7 +26,7 @@ const shoal = [node, '--import', join(import.meta.dirname, 'supervision/inject.t
 const cluster = await startDatabaseCluster(undefined, { shoal, workers: 1 });
 const get = async (peer, path) => JSON.parse(await peer.kubectl('get', '--raw', path));
 const status = (peer) => get(peer, '/shoal/v1/status');
-try {
+await runTrial({ cluster, afterClose: () => rmSync(dir, { recursive: true }) }, async () => {
   const database = await cluster.addDatabase('db', 'replicated', '512Mi');
   await database.sql('create table rows (id int primary key, filler text)');
   await until('three good copies', async () => (await database.volume()).health === 'Healthy', patienceMs);
@@ -55,13 +56,7 @@ try {
   console.log(
     `${units.length} units, each named within ${Math.round(slowestMs)} ms; all ${load.acknowledged.length} rows kept`,
   );
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  await cluster.close();
-  rmSync(dir, { recursive: true });
-}
+});
 
 /** Returns how long the follower's status took to name the unit, or null. */
 async function throwIn(unit, leader, follower, work) {

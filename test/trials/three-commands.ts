@@ -20,6 +20,7 @@ import { until } from '../e2e/cluster.ts';
 import { enginesPath, newerPrograms } from '../newer/programs.ts';
 import { say, startGuestbook } from './guestbook/stage.ts';
 import type { Machine } from './hosts/machines.ts';
+import { runTrial } from './runner/trial.ts';
 import { unsyncedMsMax } from './volumes/unsynced.ts';
 
 const recoveryMsMax = 25_000;
@@ -59,7 +60,7 @@ async function pruneSpares(server: Machine): Promise<void> {
   await until(`the spare images of ${server.name}`, async () => (await names()).length >= before.length, 120_000);
 }
 
-try {
+await runTrial({ stage: guestbook }, async () => {
   await guestbook.deploy(positionals[0] && resolve(positionals[0]));
   const servers = [...(await guestbook.healthyRoles()).keys()],
     pulls = guestbook.pulls();
@@ -96,9 +97,4 @@ try {
   assert.equal(guestbook.pulls(), pulls, 'spares and failovers pull nothing');
   assert.is(guestbook.orders(), 1, 'the number of orders');
   assert.ok(longestMs <= recoveryMsMax, `the longest recovery took ${Math.round(longestMs)} ms`);
-} catch (error) {
-  await guestbook.printLogs();
-  throw error;
-} finally {
-  await guestbook.close();
-}
+});

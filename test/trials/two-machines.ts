@@ -19,6 +19,7 @@ import { createAuthor } from './applications/author.ts';
 import { wordpress } from './applications/sites.ts';
 import { openStage, virtualIP } from './applications/stage.ts';
 import { say } from './guestbook/stage.ts';
+import { runTrial } from './runner/trial.ts';
 
 const patienceMs = 180_000;
 const { values } = parseArgs({ options: { release: { type: 'string' }, images: { type: 'string' } } });
@@ -112,7 +113,14 @@ async function salvagedTitles() {
   return stage.ask(`cd project; shoal compose exec -T old ${client} -e 'SELECT post_title FROM wp_posts'`);
 }
 
-try {
+const trial = {
+  stage,
+  report: () =>
+    printTable('Totals since the start', ['after', 'back in (s)', 'posts lost', 'uploads damaged', 'load'], rows),
+  beforeClose: () => author.stop(),
+};
+
+await runTrial(trial, async () => {
   await stage.deploy({
     release: values.release && resolve(values.release),
     images: values.images && resolve(values.images),
@@ -144,11 +152,4 @@ try {
   );
   say(`the ${cutOffPosts.length} posts that only ${b.name} took are in the salvaged claim`);
   await audit('salvage');
-} catch (error) {
-  await stage.printLogs();
-  throw error;
-} finally {
-  await author.stop();
-  await stage.close();
-  printTable('Totals since the start', ['after', 'back in (s)', 'posts lost', 'uploads damaged', 'load'], rows);
-}
+});

@@ -19,6 +19,7 @@ import { wordpress } from './applications/sites.ts';
 import { openStage } from './applications/stage.ts';
 import { say } from './guestbook/stage.ts';
 import { buildOnce, buildRelease } from './hosts/release.ts';
+import { runTrial } from './runner/trial.ts';
 
 const patienceMs = 300_000;
 const pollMs = 3_000;
@@ -122,7 +123,14 @@ async function take(step) {
   assert.is(await unfinishedChore(), undefined);
 }
 
-try {
+const trial = {
+  stage,
+  report: () =>
+    printTable('Steps', ['step', 'failed requests', 'posts lost so far', 'uploads damaged so far', 'load'], rows),
+  beforeClose: () => author.stop(),
+};
+
+await runTrial(trial, async () => {
   if (values.from === undefined) await buildOnce(from, false, previous);
   if (values.release === undefined) await buildRelease(release);
   await stage.deploy({ release: from, images: values.images && resolve(values.images) });
@@ -131,11 +139,4 @@ try {
   for (const name of positionals.length > 0 ? positionals : Object.keys(steps)) await take(steps[name]);
   await stage.settledHosts();
   await stage.type('shoal status');
-} catch (error) {
-  await stage.printLogs();
-  throw error;
-} finally {
-  await author.stop();
-  await stage.close();
-  printTable('Steps', ['step', 'failed requests', 'posts lost so far', 'uploads damaged so far', 'load'], rows);
-}
+});

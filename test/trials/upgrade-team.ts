@@ -14,6 +14,7 @@ import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
 import { say } from './guestbook/stage.ts';
 import { buildOnce, buildRelease } from './hosts/release.ts';
+import { runTrial } from './runner/trial.ts';
 import { dashboard, neighbours, repair, trouble } from './team/incidents.ts';
 import { boundary, close, open, sizes, update } from './team/previews.ts';
 import { backup, begin, disaster, failover, pipeline, rotation, slips, upgrade } from './team/production.ts';
@@ -49,13 +50,15 @@ async function take(step) {
   rows.push([step.name, outcome, `${failed.length} of ${sent}`, String(longestMs ?? 0), loadavg()[0].toFixed(1)]);
 }
 
-try {
+const trial = {
+  stage: team,
+  report: () => printTable('Steps', ['step', 'outcome', 'failed requests', 'slowest (ms)', 'load'], rows),
+};
+
+await runTrial(trial, async () => {
   if (values.from === undefined) await buildOnce(from, false, process.env.SHOAL_PREVIOUS);
   if (values.release === undefined) await buildRelease(release);
   await team.prepare({ release: from, images: values.images && resolve(values.images) });
   await begin(team);
   for (const step of steps) await take(step);
-} finally {
-  await team.close();
-  printTable('Steps', ['step', 'outcome', 'failed requests', 'slowest (ms)', 'load'], rows);
-}
+});

@@ -12,6 +12,7 @@ import { until } from '../e2e/cluster.ts';
 import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { startPebble } from './acme/pebble.ts';
 import { makeTraefik } from './acme/traefik.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
 const { router, peers } = cluster;
@@ -136,7 +137,7 @@ const steps = {
   },
 };
 
-try {
+await runTrial({ cluster, beforeClose: () => pebble?.close() }, async () => {
   mkdirSync(join(first.dir, 'shop'));
   pebble = await startPebble(router);
   await Promise.all(peers.map(({ docker }) => makeTraefik(docker)));
@@ -156,7 +157,4 @@ try {
       process.exitCode = 1;
     }
   }
-} finally {
-  pebble?.close();
-  await cluster.close();
-}
+});

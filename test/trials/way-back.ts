@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { until } from '../until.ts';
+import { runTrial } from './runner/trial.ts';
 
 const cluster = await startHostCluster({ lans: [0] });
 const host = cluster.peer(1);
@@ -70,7 +71,7 @@ async function countPointSnapshots() {
   return JSON.parse(listing).filter(({ tags }) => tags.some((tag) => tag.startsWith('shoal-point='))).length;
 }
 
-try {
+await runTrial({ cluster }, async () => {
   write({ key: 'a throwaway passphrase' });
   writeProject('1', saving('saved'));
   await host.kubectl('create', 'namespace', 'shop');
@@ -123,9 +124,4 @@ try {
   await owner('backup schedule --now');
   assert.is(await countPointSnapshots(), 2 * stored);
   console.log('Passed.');
-} catch (error) {
-  printLogs(cluster.peers);
-  throw error;
-} finally {
-  await cluster.close();
-}
+});

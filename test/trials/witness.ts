@@ -16,6 +16,7 @@ import { createAuthor } from './applications/author.ts';
 import { wordpress } from './applications/sites.ts';
 import { openStage } from './applications/stage.ts';
 import { say } from './guestbook/stage.ts';
+import { runTrial } from './runner/trial.ts';
 import { makeSmall } from './witness/small-machine.ts';
 
 const backWithinMs = 20_000;
@@ -71,7 +72,19 @@ async function cutWitness() {
   witness.heal();
 }
 
-try {
+const trial = {
+  stage,
+  report: () =>
+    printTable(
+      'Totals since the start',
+      ['after', 'back in (s)', 'failed', 'posts lost', 'uploads damaged', 'load'],
+      rows,
+    ),
+  beforeClose: () => author.stop(),
+  afterClose: () => small?.remove(),
+};
+
+await runTrial(trial, async () => {
   await stage.deploy({
     release: values.release && resolve(values.release),
     images: values.images && resolve(values.images),
@@ -91,16 +104,4 @@ try {
   await stage.type('shoal status; shoal volume; kubectl get nodes,pods -A -o wide');
   assert.equal(JSON.parse(await stage.ask('shoal status -o json')).problems, []);
   say(`The witness's peer: ${await witness.run('grep VmHWM /proc/$(cat /run/shoal.pid)/status')}`);
-} catch (error) {
-  await stage.printLogs();
-  throw error;
-} finally {
-  await author.stop();
-  await stage.close();
-  await small?.remove();
-  printTable(
-    'Totals since the start',
-    ['after', 'back in (s)', 'failed', 'posts lost', 'uploads damaged', 'load'],
-    rows,
-  );
-}
+});

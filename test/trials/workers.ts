@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { assert, present } from '../../cluster/assert.ts';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { until } from '../e2e/cluster.ts';
-import { printLogs } from '../e2e/host-cluster.ts';
 import type { HostPeer } from '../e2e/host-cluster.ts';
+import { runTrial } from './runner/trial.ts';
 import { startDatabaseCluster } from './volumes/database.ts';
 import { processesOf } from './volumes/power.ts';
 
@@ -33,7 +33,7 @@ function runsPostgres(host: HostPeer): boolean {
   });
 }
 
-try {
+await runTrial({ cluster }, async () => {
   await cluster.peer(1).kubectl('cordon', ...members.map(({ name }) => name));
   const database = await cluster.addDatabase('db', 'replicated', '256Mi');
   await database.sql('create table rows (id int primary key, filler text)');
@@ -97,11 +97,4 @@ try {
     await user.start();
   });
   await load.stop();
-} catch (error) {
-  printLogs(cluster.peers);
-  console.log(JSON.stringify(await cluster.volumes().catch(String), null, 1));
-  console.log(await ask('describe', 'pod', 'db-0').catch(String));
-  throw error;
-} finally {
-  await cluster.close();
-}
+});

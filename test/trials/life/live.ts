@@ -4,6 +4,7 @@ import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printTable } from '../../../bench/figures.ts';
 import { say } from '../guestbook/stage.ts';
+import { runTrial } from '../runner/trial.ts';
 import { unsyncedMsMax } from '../volumes/unsynced.ts';
 import { checkSite } from './checks.ts';
 import { openSite } from './site.ts';
@@ -17,16 +18,14 @@ export async function live(life, random, { release, from, unsyncedMs = unsyncedM
     release,
   );
   const rows = [];
-  try {
+  const trial = {
+    stage: site,
+    report: () => printTable('Steps that passed', ['step', 'seconds', 'failed requests', 'alarms', 'load'], rows),
+  };
+  await runTrial(trial, async () => {
     await site.moveIn(from);
     for (const step of life) rows.push(await takeStep(site, step, random));
-  } catch (error) {
-    await site.printLogs();
-    throw error;
-  } finally {
-    await site.close();
-    printTable('Steps that passed', ['step', 'seconds', 'failed requests', 'alarms', 'load'], rows);
-  }
+  });
 }
 
 /** Returns its row of the table. */

@@ -4,11 +4,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../../cluster/assert.ts';
 import { until } from '../../e2e/cluster.ts';
-import { patienceMs, printLogs } from '../../e2e/host-cluster.ts';
+import { patienceMs } from '../../e2e/host-cluster.ts';
 import type { HostCluster } from '../../e2e/host-cluster.ts';
 import { count, printTable } from '../../../bench/figures.ts';
 import { answerTimeoutMs, startLoad } from './traffic-load.ts';
 import type { Sample } from './traffic-load.ts';
+import { runTrial } from '../runner/trial.ts';
 
 const apps = [
   { app: 'shop', clusterIP: '10.96.0.20', nodePort: 30001 },
@@ -29,7 +30,20 @@ export async function measure(
   const samples: Sample[] = [],
     stops: (() => void)[] = [];
   const spans: { name: string; fromMs: number; untilMs: number }[] = [];
-  try {
+  const trial = {
+    cluster,
+    report() {
+      const rows = spans.map(({ name, fromMs, untilMs }) => [
+        name,
+        ...summary(samples.filter(({ startMs }) => startMs >= fromMs && startMs < untilMs)),
+      ]);
+      printTable(title, ['event', 'requests', 'wrong', 'failed', 'failing for (s)', 'errors'], rows);
+    },
+    beforeClose() {
+      for (const stop of stops) stop();
+    },
+  };
+  await runTrial(trial, async () => {
     await cluster.peer(1).apply(...manifests(podSpec));
     await settled(cluster);
     const entry = cluster.peer(2);
@@ -52,18 +66,7 @@ export async function measure(
       spans.push({ name, fromMs, untilMs: Date.now() });
     }
     await sleep(answerTimeoutMs);
-  } catch (error) {
-    printLogs(cluster.peers);
-    throw error;
-  } finally {
-    for (const stop of stops) stop();
-    const rows = spans.map(({ name, fromMs, untilMs }) => [
-      name,
-      ...summary(samples.filter(({ startMs }) => startMs >= fromMs && startMs < untilMs)),
-    ]);
-    printTable(title, ['event', 'requests', 'wrong', 'failed', 'failing for (s)', 'errors'], rows);
-    await cluster.close();
-  }
+  });
   assert(
     samples.every(({ outcome }) => outcome !== 'wrong'),
     'an answer came from the wrong application',

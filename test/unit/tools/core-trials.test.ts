@@ -7,8 +7,10 @@ import * as assert from 'uvu/assert';
 import { realCheckFiles } from '../../runner/promises.ts';
 import { programOf } from '../../scripts/programs.ts';
 import { coreTrials } from '../../trials/runner/core.ts';
-import { formerTrials } from '../../trials/runner/former.ts';
+import { formerTrials, mergedTrials } from '../../trials/runner/former.ts';
 import { listing } from '../../trials/runner/listing.ts';
+import { chooseParts } from '../../trials/runner/parts.ts';
+import { runTrial } from '../../trials/runner/trial.ts';
 
 const trial = (...args) => spawnSync(process.execPath, ['test/trials/main.ts', ...args], { encoding: 'utf8' });
 
@@ -51,6 +53,39 @@ test('a trial that has become a benchmark or a search still starts under its old
   assert.match(stderr, 'The trial operators is now `npm run search -- operators`.');
   assert.match(stderr, 'there is no kind "no-such-kind"');
   assert.is(status, 1);
+});
+
+test('a trial that has become a part of another leads to that part', () => {
+  const missing = Object.values(mergedTrials).filter((current) => !existsSync(`test/trials/${current([])[0]}.ts`));
+  assert.equal(missing, []);
+  const parts = ['nat', 'auto/nat', 'auto/host-route'];
+  const chosenBy = (...networks) => chooseParts(parts, mergedTrials['odd-networks'](networks).slice(1));
+  assert.equal([chosenBy(), chosenBy('nat')], [['auto/nat', 'auto/host-route'], ['auto/nat']]);
+  assert.match(trial('odd-networks', 'none').stderr, 'is now `npm run trial -- any-network auto/none`.');
+  assert.throws(() => chooseParts(parts, ['aut']), /no part is named aut; there are: nat, /);
+});
+
+test('a failed trial is explained, reported and closed, and a failed step of that hides nothing', async () => {
+  const steps = [];
+  const step = (name) => () => steps.push(name);
+  const options = {
+    stage: { printLogs: step('logs'), close: step('close') },
+    explain: step('explain'),
+    report: step('report'),
+    beforeClose: () => Promise.reject(new Error('a client hangs')),
+    afterClose: step('after'),
+  };
+  const errorOf = (body) => runTrial(options, body).catch(({ message }) => message);
+  const { error } = console;
+  console.error = step('later error');
+  try {
+    assert.is(await errorOf(() => Promise.reject(new Error('a row is lost'))), 'a row is lost');
+  } finally {
+    console.error = error;
+  }
+  assert.equal(steps.splice(0), ['logs', 'explain', 'report', 'close', 'after', 'later error']);
+  assert.is(await errorOf(async () => 'passed'), 'a client hangs');
+  assert.equal(steps, ['report', 'close', 'after']);
 });
 
 test.run();

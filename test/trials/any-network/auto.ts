@@ -1,17 +1,17 @@
 // Two hosts with the backend `auto`, on networks that are not one plain LAN: pod traffic must pass, or Shoal must
-// say why it doesn't. Arguments select networks by name.
-// Needs root and Docker.
+// say why it doesn't.
 
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
-import { makeBusybox } from '../docker.ts';
-import { until } from '../e2e/cluster.ts';
-import { patienceMs, peerOn, printLogs, readyPods, shoalCommand } from '../e2e/host-cluster.ts';
-import type { HostPeer } from '../e2e/host-cluster.ts';
-import { startHosts } from '../e2e/hosts.ts';
-import type { Namespace } from '../e2e/hosts.ts';
-import { eventually, insidePod, webPod } from '../e2e/three-hosts/fixtures.ts';
-import { removePodVolumes } from '../../runtime/storage/volumes.ts';
+import { makeBusybox } from '../../docker.ts';
+import { until } from '../../e2e/cluster.ts';
+import { patienceMs, peerOn, readyPods, shoalCommand } from '../../e2e/host-cluster.ts';
+import type { HostPeer } from '../../e2e/host-cluster.ts';
+import { startHosts } from '../../e2e/hosts.ts';
+import type { Namespace } from '../../e2e/hosts.ts';
+import { eventually, insidePod, webPod } from '../../e2e/three-hosts/fixtures.ts';
+import { removePodVolumes } from '../../../runtime/storage/volumes.ts';
+import { runTrial } from '../runner/trial.ts';
 
 /** The first host has founded a cluster. */
 interface Pair {
@@ -19,6 +19,11 @@ interface Pair {
   readonly two: HostPeer;
   readonly router: Namespace;
   readonly token: string;
+}
+
+interface Network {
+  readonly lans: readonly number[];
+  run(pair: Pair): Promise<void>;
 }
 
 const ip = (host: Namespace, ...lines: readonly string[]): Promise<string> =>
@@ -54,7 +59,7 @@ async function join({ one, two, token }: Pair, member = one.ip): Promise<() => P
   };
 }
 
-const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(pair: Pair): Promise<void> }>> = {
+const networks: Readonly<Record<string, Network>> = {
   'public-and-private': {
     lans: [0, 1],
     async run(pair) {
@@ -128,16 +133,23 @@ const networks: Readonly<Record<string, { readonly lans: readonly number[]; run(
   },
 };
 
-const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(networks);
-for (const name of chosen) {
-  const network = networks[name];
-  assert(network !== undefined, `no such network; choose from ${Object.keys(networks).join(', ')}`);
+export const autoParts = Object.fromEntries(
+  Object.entries(networks).map(([name, network]) => [`auto/${name}`, () => tryNetwork(network)]),
+);
+
+async function tryNetwork(network: Network): Promise<void> {
   const hosts = await startHosts({ lans: network.lans, inMemory: true }),
     peers = hosts.all.map(peerOn),
     [one, two] = peers;
-  try {
+  const trial = {
+    cluster: { peers, close: hosts.close },
+    async beforeClose() {
+      await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
+      for (const { kubeconfig } of peers) await removePodVolumes({ dir: dirname(kubeconfig), log: console.log });
+    },
+  };
+  await runTrial(trial, async () => {
     assert(one !== undefined && two !== undefined);
-    console.log(name);
     await Promise.all([
       one.start([...shoalCommand, 'start', '--pod-network', 'auto']),
       ...peers.map(({ docker }) => makeBusybox(docker)),
@@ -148,13 +160,5 @@ for (const name of chosen) {
       router: hosts.router,
       token: (await shoal(one, 'token', 'create')).split('\n')[0] ?? '',
     });
-    console.log('  ok');
-  } catch (error) {
-    printLogs(peers);
-    throw error;
-  } finally {
-    await Promise.all(peers.map((peer) => peer.stop('SIGKILL')));
-    for (const { kubeconfig } of peers) await removePodVolumes({ dir: dirname(kubeconfig), log: console.log });
-    await hosts.close();
-  }
+  });
 }

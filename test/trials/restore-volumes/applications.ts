@@ -1,19 +1,20 @@
 // Backs up three hosts under write load, destroys them, and restores on three others in another network: a web
-// Deployment, and a StatefulSet whose volume is saved as docs/operating/backup.md describes. Needs root and Docker.
+// Deployment, and a StatefulSet whose volume is saved as docs/operating/backup.md describes.
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { assert } from '../../cluster/assert.ts';
-import { busybox } from '../docker.ts';
-import { until } from '../e2e/cluster.ts';
-import { patienceMs, printLogs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
-import type { HostCluster } from '../e2e/host-cluster.ts';
-import { count } from '../../bench/figures.ts';
-import { web } from './load/applications.ts';
-import { longestPauseMs, lostWrites, startWrites } from './load/write-load.ts';
-import type { Ack } from './load/write-load.ts';
+import { assert } from '../../../cluster/assert.ts';
+import { busybox } from '../../docker.ts';
+import { until } from '../../e2e/cluster.ts';
+import { patienceMs, shoalCommand, startHostCluster } from '../../e2e/host-cluster.ts';
+import type { HostCluster } from '../../e2e/host-cluster.ts';
+import { count } from '../../../bench/figures.ts';
+import { web } from '../load/applications.ts';
+import { longestPauseMs, lostWrites, startWrites } from '../load/write-load.ts';
+import type { Ack } from '../load/write-load.ts';
+import { runTrial } from '../runner/trial.ts';
 
 interface Files {
   readonly key: string;
@@ -29,13 +30,12 @@ const writesBefore = 500,
   bulkObjects = 200,
   bulkBytes = 100_000;
 
-async function main(): Promise<void> {
+export async function restoreApplications(): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-restore-'));
   const files = { key: join(dir, 'key'), backup: join(dir, 'backup'), volumes: join(dir, 'volumes.tar') };
   try {
-    const acks = await withCluster(await startHostCluster({ lans: [0, 0, 0], inMemory: true }), (old) =>
-      backUp(old, files),
-    );
+    const old = await startHostCluster({ lans: [0, 0, 0], inMemory: true });
+    const acks = await runTrial({ cluster: old }, () => backUp(old, files));
     let startMs = 0;
     const restored = await startHostCluster({
       lans: [1, 1, 1],
@@ -49,7 +49,8 @@ async function main(): Promise<void> {
         console.log(first.log());
       },
     });
-    await withCluster(restored, async ({ readyPods, router, peer }) => {
+    const { readyPods, router, peer } = restored;
+    await runTrial({ cluster: restored }, async () => {
       await readyPods('app', podCount);
       for (const [path, expected] of [
         [`${webPort}/`, 'Hello from web'],
@@ -88,17 +89,6 @@ async function backUp(cluster: HostCluster, files: Files): Promise<readonly Ack[
   );
   await peer.ok(['tar', '-C', dirname(peer.kubeconfig), '--numeric-owner', '-cf', files.volumes, 'volumes']);
   return before;
-}
-
-async function withCluster<T>(cluster: HostCluster, work: (cluster: HostCluster) => Promise<T>): Promise<T> {
-  try {
-    return await work(cluster);
-  } catch (error) {
-    printLogs(cluster.peers);
-    throw error;
-  } finally {
-    await cluster.close();
-  }
 }
 
 function manifests(volumeNode: string): object[] {
@@ -141,5 +131,3 @@ function application(kind: string, name: string, nodePort: number, podSpec: obje
     },
   ];
 }
-
-await main();
