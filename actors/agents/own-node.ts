@@ -10,7 +10,7 @@ import type { PeerServices } from '../core/services.ts';
 export const ownNode = (services: PeerServices): Node | null =>
   get<Node>(services.state(), objectKey(resources.nodes, '', services.self.name));
 
-/** Null until the state has caught up after a restart. */
+/** This peer's Node. Null until the state has caught up after a restart. */
 export const currentOwnNode = (services: PeerServices): Node | null =>
   services.isStale?.() === true ? null : ownNode(services);
 

@@ -7,7 +7,10 @@ import { claimMetrics } from '../agents/stats/claims.ts';
 import type { KubeletFigures } from '../agents/kubelet/kubelet.ts';
 import type { Core, ProcessFigures } from '../core/core.ts';
 
-/** Only the kubelet's part, so that scraping both the API and the kubelet doesn't count requests twice. */
+/**
+ * The kubelet's page of metrics. It has only the kubelet's part, so that scraping both the API and the kubelet doesn't
+ * count requests twice.
+ */
 export function kubeletMetricsPage(core: Core, kubelet: KubeletFigures, runtime: readonly Family[]): string {
   return metricsText([
     buildInfo,

@@ -119,7 +119,7 @@ export function planPauses(state: State, members: readonly BackupTask[], birth: 
   });
 }
 
-/** Null for a replicated volume that isn't mounted. */
+/** The node that writes to a task's volume. Null for a replicated volume that isn't mounted. */
 export function writingNodeOf(state: State, task: BackupTask): string | null {
   const record = recordOfTask(state, task);
   return record === null ? task.node : (record.attachment?.node ?? null);

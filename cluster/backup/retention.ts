@@ -38,8 +38,9 @@ function lastOfPeriods<T extends Dated>(newestFirst: readonly T[], periods: Kept
 }
 
 /**
- * Only complete backups count towards `keep`, so failures never push them out. An incomplete one is kept while it is
- * among the newest `keep` of all, since it may have the best copy of the other claims.
+ * The backups that are no longer kept. Only complete backups count towards `keep`, so failures never push them out. An
+ * incomplete one is kept while it is among the newest `keep` of all, since it may have the best copy of the other
+ * claims.
  */
 export function expired<T extends Dated>(newestFirst: readonly T[], keep: number, periods: KeptPeriods = {}): T[] {
   const complete = newestFirst.filter((each) => each.isComplete);

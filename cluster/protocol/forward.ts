@@ -16,7 +16,10 @@ export interface ForwardRequest {
 /** The prefix ends up in HTML attributes, so it may hold only the characters of names and escapes. */
 const proxyPrefix = /^\/api\/v1\/(?:namespaces\/[\w%-]+\/(?:pods|services)|nodes)\/[\w.:%-]+\/proxy(?=[/?]|$)/;
 
-/** Null if this is not the path of a proxy subresource. */
+/**
+ * Splits a proxy's path into the subresource and the path behind it. Null if this is not the path of a proxy
+ * subresource.
+ */
 export function splitProxyPath(path: string): { readonly prefix: string; readonly path: string } | null {
   const prefix = proxyPrefix.exec(path)?.[0];
   return prefix === undefined ? null : { prefix, path: path.slice(prefix.length) };

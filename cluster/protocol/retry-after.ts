@@ -1,6 +1,9 @@
 // Reads HTTP's Retry-After header.
 
-/** It holds seconds or a date. Anything else asks for no pause. */
+/**
+ * The pause that a Retry-After header asks for. The header holds seconds or a date, and anything else asks for no
+ * pause.
+ */
 export function retryAfterMs(header: string, nowWallMs: number, msMax: number): number {
   const ms = /^\d+(\.\d+)?$/.test(header)
     ? Number(header) * 1_000

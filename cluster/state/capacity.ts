@@ -34,7 +34,9 @@ export function namespaceBytes(state: State, namespace: string): number {
     .reduce((sum, resource) => sum + (parts.get(`${resource}/${namespace}`)?.bytes ?? 0), 0);
 }
 
-/** Null until a leader has recorded one, which it does from feature level 4 on. */
+/**
+ * The most bytes that the state may take. Null until a leader has recorded one, which it does from feature level 4 on.
+ */
 export const stateLimit = (state: State): number | null => get<LimitRecord>(state, recordKey)?.bytes ?? null;
 
 export function stateLimitOp(state: State, bytes: number, birth: Birth): Op {
@@ -64,7 +66,7 @@ export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
   return Math.max(limits.stateBytesMax, fitting);
 }
 
-/** Null if the node doesn't report one, like those of releases before 0.4.0. */
+/** The memory budget that a node reports. Null if the node doesn't report one, like those of releases before 0.4.0. */
 export function budgetOfNode(state: State, name: string): number | null {
   const bytes = Number(get(state, objectKey(resources.nodes, '', name))?.metadata.annotations?.[memoryBudgetKey]);
   return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : null;

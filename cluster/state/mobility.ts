@@ -14,7 +14,10 @@ export function mobilityOf(state: State, pod: Pod): 'movable' | 'local' | 'unkno
   return volumes.includes(null) ? 'unknown' : 'movable';
 }
 
-/** Null for a claim without a volume. Leaves out ephemeral volumes, which a replacement doesn't inherit. */
+/**
+ * The volumes of a pod's claims, with null for a claim without one. Leaves out ephemeral volumes, which a replacement
+ * doesn't inherit.
+ */
 export function persistentVolumesOf(state: State, pod: Pod): readonly (PersistentVolume | null)[] {
   const names = (pod.spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
   return names.map((name) => {

@@ -10,7 +10,7 @@ const zones: Readonly<Record<string, string>> = data.zones;
 /** At most one entry per name in the data. */
 const decoded = new Map<string, TimeZone>();
 
-/** Null if there is no such zone. Names are case-sensitive. */
+/** Looks up a time zone. Null if there is no such zone. Names are case-sensitive. */
 export function timeZoneNamed(name: string): TimeZone | null {
   const entry = Object.hasOwn(zones, name) ? zones[name] : undefined;
   if (entry === undefined) return null;

@@ -37,7 +37,10 @@ export interface Changed {
 const empty = emptyContents(defaultServiceCidr);
 export const nothingHeld: HeldSet = { own: empty, shared: empty, sharedId: '', contents: empty };
 
-/** Null if the update relies on an object that the worker doesn't hold. */
+/**
+ * Applies a member's update to what a worker holds. Null if the update relies on an object that the worker doesn't
+ * hold.
+ */
 export function applyUpdate(
   held: HeldSet,
   head: UpdateHead,

@@ -7,7 +7,10 @@ import type { TokenRequest } from '../protocol/workers.ts';
 import { boundVolumesOf, driverSpecOf } from '../state/volumes/csi.ts';
 import type { State } from '../state/state.ts';
 
-/** Only those that the pod's volumes or their CSI drivers name, so that a worker can't mint tokens for other audiences or lifetimes. */
+/**
+ * Whether a worker may ask for this token. Only those that the pod's volumes or their CSI drivers name count, so that
+ * it can't mint tokens for other audiences or lifetimes.
+ */
 export function mayRequestToken(state: State, pod: Pod, { audience, expirationSeconds }: TokenRequest): boolean {
   const { volumes = [] } = pod.spec;
   const projected = volumes

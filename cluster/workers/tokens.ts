@@ -15,7 +15,7 @@ export function workerTokenSecret(token: TokenText, expiresAtMs: number): NewSec
   return { ...secret, data: { ...data, description, [workerUsage]: encodeBase64('true') } };
 }
 
-/** Null for any other Secret, a member's token included. */
+/** The workers' join token in a Secret. Null for any other Secret, a member's token included. */
 export function workerTokenIn(secret: Secret): JoinToken | null {
   if (decodeBase64Text(secret.data?.[workerUsage] ?? '') !== 'true') return null;
   return tokenFromSecret({ ...secret, data: { ...secret.data, [memberUsage]: encodeBase64('true') } });

@@ -17,7 +17,10 @@ const kindOf = memoize(
   (name: string) => builtIn.all().find(({ group, resource }) => `${group || 'core'}/${resource}` === name) ?? null,
 );
 
-/** Null if the object is valid, or is of one of Shoal's own resources. `old` is null for a new object. */
+/**
+ * Why an object that a worker writes is invalid. Null if the object is valid, or is of one of Shoal's own resources.
+ * `old` is null for a new object.
+ */
 export function invalidity(key: ObjectKey, object: KubeObject, old: KubeObject | null): Refusal | null {
   const invalid = (why: string): Refusal => ({ reason: 'Invalid', key, message: `${key} is invalid: ${why}` });
   const { resource } = splitKey(key),

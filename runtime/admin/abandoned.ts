@@ -21,7 +21,10 @@ export async function abandonedContainers(docker: Dockerode): Promise<ReadonlyMa
   return abandoned;
 }
 
-/** They are only reported: their peer may live in another directory and just be stopped. */
+/**
+ * Warns of the containers that earlier peers have left. They aren't removed: their peer may live in another directory
+ * and just be stopped.
+ */
 export async function reportAbandoned(docker: Dockerode, self: string, log: (line: string) => void): Promise<void> {
   for (const [owner, ids] of await abandonedContainers(docker)) {
     if (owner === self) continue;

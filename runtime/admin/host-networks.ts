@@ -3,6 +3,6 @@
 import { overlappingNetwork } from '../network/podnetwork/cluster-cidr.ts';
 import { isForeignRoute, readRoutes } from '../network/podnetwork/host.ts';
 
-/** Null if the range overlaps none. */
+/** The network of this host that a range overlaps. Null if the range overlaps none. */
 export const hostNetworkIn = (range: string): string | null =>
   overlappingNetwork(range, readRoutes().filter(isForeignRoute));

@@ -4,7 +4,10 @@ import { writeSettings } from '../peer/settings.ts';
 import type { Settings } from '../peer/settings.ts';
 import { eraseSecrets } from './erase.ts';
 
-/** Its identity, pods and volumes stay. The settings change last, so an interrupted call is repeated at the next start. */
+/**
+ * Turns a worker's directory into a member's. Its identity, pods and volumes stay. The settings change last, so an
+ * interrupted call is repeated at the next start.
+ */
 export function completePromotion(dir: string, settings: Settings): Settings {
   const { promotion, role: _, ...kept } = settings;
   if (promotion === undefined) return settings;

@@ -26,7 +26,10 @@ export interface CallBack extends CallBackReply {
 
 const { ok, warn, fail } = findingsOf('address');
 
-/** Null if there is nothing to tell: the member is on this machine, doesn't answer, or runs an older release. */
+/**
+ * Checks that a member can reach this machine. Null if there is nothing to tell: the member is on this machine, doesn't
+ * answer, or runs an older release.
+ */
 export async function checkReachable(member: string, joiner: Joiner): Promise<Finding | null> {
   const ip = await lookup(hostOf(member), 4).then(
     ({ address }) => address,

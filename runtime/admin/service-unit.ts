@@ -84,7 +84,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** Null if `shoal install` didn't write this unit. */
+/** The data directory in a systemd unit. Null if `shoal install` didn't write this unit. */
 export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirectory=(.+)$/m.exec(unit)?.[1] ?? null;
 
 const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS?_PROXY|https?_proxy|NO_PROXY|no_proxy';

@@ -23,7 +23,10 @@ export function memberContexts(peer: Pick<Peer, 'id' | 'state' | 'log'>): Kubeco
   });
 }
 
-/** Only once the address is known to be free, so that the context never leads to another host. */
+/**
+ * The context for the virtual IP. It exists only once the address is known to be free, so that it never leads to
+ * another host.
+ */
 export function virtualIpContext(peer: Pick<Peer, 'state' | 'log'>): KubeconfigPeer[] {
   const name = 'virtual-ip',
     state = peer.state(),

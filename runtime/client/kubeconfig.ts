@@ -41,7 +41,10 @@ export interface Credentials {
 
 const serviceAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';
 
-/** It leads to the cluster's other peers too, unless `flags` names a context or a server. */
+/**
+ * The API endpoint of a kubeconfig. It leads to the cluster's other peers too, unless `flags` names a context or a
+ * server.
+ */
 export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
   const { paths, config, context } = chooseContext(flags);
   const server = flags.server ?? serverOf(context);
@@ -149,7 +152,7 @@ function headersOf(user: unknown): Record<string, string | string[]> {
   );
 }
 
-/** Null outside a pod. */
+/** The API endpoint of the pod that this process runs in. Null outside a pod. */
 export function inClusterEndpoint(): Endpoint | null {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
   if (!host) return null;

@@ -8,7 +8,10 @@ export interface MemoryInfo {
   readonly availableBytes: number;
 }
 
-/** These files never block. A figure that the kernel doesn't report is NaN. */
+/**
+ * Reads the machine's memory figures from /proc, whose files never block. A figure that the kernel doesn't report is
+ * NaN.
+ */
 export function readMemoryInfo(proc: string = '/proc'): MemoryInfo {
   const text = readFileSync(`${proc}/meminfo`, 'utf8');
   const bytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]) * 1024;

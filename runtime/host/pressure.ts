@@ -283,7 +283,7 @@ async function processIds(): Promise<Level[]> {
   return [{ signal: 'pid.available', ...countProcessIds() }];
 }
 
-/** Undefined if /proc doesn't tell. */
+/** How many process ids are left. Undefined if /proc doesn't tell. */
 export function readProcessIds(thresholds: Thresholds | undefined): Supply | undefined {
   try {
     const { available, capacity } = countProcessIds();

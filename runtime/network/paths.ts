@@ -34,7 +34,10 @@ export interface Paths extends PathsPort {
   close(): void;
 }
 
-/** Null for a peer on a loopback address, whose whole cluster is on this host. */
+/**
+ * Creates the prober of this node's paths to the others. Null for a peer on a loopback address, whose whole cluster is
+ * on this host.
+ */
 export function createPaths(options: PathsOptions): Paths | null {
   const { name, hostIP, onHost, deliver, warn } = options;
   if (isLoopback(hostIP)) return null;

@@ -32,7 +32,7 @@ const lines: Readonly<Record<string, (fields: Fields) => Line | null>> = {
   'node/evicted': ({ pod, node, cause }) => ['warn', `evicted pod ${pod} from ${node}: ${cause}`],
 };
 
-/** Null for events that are logged only when tracing. */
+/** The log's line for an event. Null for events that are logged only when tracing. */
 export function logLineOf(area: string, what: string, fields: Fields): Line | null {
   return lines[`${area}/${what}`]?.(fields) ?? null;
 }

@@ -59,7 +59,7 @@ export function createRecord(): LockedRecord {
   throw new Error(`can't lock a folder in ${ledgerFolder()}; set SHOAL_RIG_DIR to a folder on a local disk`);
 }
 
-/** Null if there is no such record, or a live process has locked it. */
+/** Locks a rig's record. Null if there is no such record, or a live process has locked it. */
 export function lockRecord(id: string): LockedRecord | null {
   if (!isRecord(id)) return null;
   const dir = dirOf(id);
@@ -94,7 +94,7 @@ export function markKept({ id, dir }: LockedRecord, hosts: readonly string[]): v
   replaceFile(join(dir, keptFile), JSON.stringify(kept));
 }
 
-/** Null unless the rig is kept. */
+/** The mark of a kept rig. Null unless the rig is kept. */
 export function readKept(id: string): KeptRig | null {
   if (!isRecord(id)) return null;
   try {

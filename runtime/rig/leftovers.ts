@@ -27,7 +27,7 @@ export async function removeAbandoned(report: (message: string) => void): Promis
   }
 }
 
-/** Also lists the rigs whose runs have died. */
+/** Lists the kept rigs, and those whose runs have died. */
 export function listKept(): KeptRig[] {
   return recordedIds().flatMap((id) => readKept(id) ?? readAbandoned(id) ?? []);
 }

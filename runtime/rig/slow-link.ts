@@ -47,7 +47,7 @@ while 0 in sources or frames:
         os.write(tap, frames.popleft()[1])
 `;
 
-/** It lasts until it is removed or this process ends. */
+/** Slows a link down, until that is removed or this process ends. */
 export async function slowDown(ends: readonly LinkEnd[], quality: LinkQuality): Promise<SlowLink> {
   const relays = new Map<LinkEnd, ChildProcess>();
   async function remove(): Promise<void> {

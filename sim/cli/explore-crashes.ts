@@ -60,7 +60,10 @@ const crashShareOfWorkload = 1 / 10;
 /** The search for faults keeps the rest, whatever `--crash-budget` asks for. */
 const crashShareMax = 2 / 3;
 
-/** Undefined if no crash states are to be tried. `isProject` says that the user has named a compose project. */
+/**
+ * Plans the search of crash states. Undefined if no crash states are to be tried. `isProject` says that the user has
+ * named a compose project.
+ */
 export async function planCrashStates(
   opened: OpenScenario,
   isProject: boolean,

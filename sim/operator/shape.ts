@@ -18,7 +18,7 @@ export interface Mismatch {
   readonly actual: Tree | undefined;
 }
 
-/** Undefined if no sample has it. */
+/** The shape that a field has in all samples. Undefined if no sample has it. */
 export function shapeOf(samples: readonly (Tree | undefined)[]): Shape | undefined {
   const present = samples.filter((sample) => sample !== undefined);
   const [first] = present;

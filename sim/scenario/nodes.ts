@@ -37,7 +37,7 @@ export const nodeGroup = z.strictObject({
   taints: z.array(taint).default([]),
 });
 
-/** Only the nodes that a scenario begins with can be witnesses. */
+/** A group in a scenario's first `nodes`. Only the nodes that a scenario begins with can be witnesses. */
 export const firstNodeGroup = nodeGroup.extend({
   witness: z.boolean().optional().describe('The nodes vote, but hold no pods or volumes.'),
 });

@@ -79,7 +79,7 @@ function withoutWaitingFor({ service, job }: Suite, project: ComposeProject): Co
   };
 }
 
-/** Its exit code is the whole verdict on the suite, so these built-in checks leave it alone. */
+/** The built-in checks that leave a suite alone, because its exit code is the whole verdict. */
 export const waiversOf = ({ service }: Suite): string[] =>
   ['jobs', 'exits', 'crashes'].map((name) => `${name}/${service}`);
 

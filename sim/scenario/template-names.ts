@@ -54,7 +54,7 @@ export function hostNamesOf(workload: ObjectInput, objects: readonly ObjectInput
   return [...new Set([...names, containerNameOf(workload)])].filter(suitsHostsFile);
 }
 
-/** Empty if the compose file names the container itself. */
+/** The name that Compose would give a replica's container. Empty if the compose file names the container itself. */
 export function containerNameOf(workload: ObjectInput): string {
   const stem = podAnnotationOf(workload, containerStemAnnotation);
   return stem === '' ? '' : `${stem}-${replicaOf(workload)}`;

@@ -44,7 +44,7 @@ export function splitReplicas(manifests: readonly Manifest[]): Manifest[] {
   });
 }
 
-/** Such as `db-2`, unless that is taken. It is taken afterwards. */
+/** Takes a free name, such as `db-2`. */
 export function freeName(stem: string, number: number, taken: Set<string>): string {
   const wanted = `${stem.slice(0, stemCharactersMax)}-${number}`;
   let name = wanted;

@@ -20,7 +20,7 @@ export function releasesOf({ setup }: FaultPlan): Readonly<Record<keyof typeof r
 /** Short, so that the level turns on amid other faults. */
 const activationDelayMs = 2_000;
 
-/** Undefined in a run without upgrades. */
+/** The release that the peers begin with. Undefined in a run without upgrades. */
 export function initialRelease(plan: FaultPlan): Release | undefined {
   return plan.faults.some(({ kind }) => kind === 'upgrade') ? releasesOf(plan).previous : undefined;
 }

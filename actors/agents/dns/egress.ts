@@ -23,7 +23,10 @@ export interface DnsClient {
   readonly uid: string | undefined;
 }
 
-/** Null if the client may. Otherwise the pod that asked, or `unknown` for a pod address that no known pod has. */
+/**
+ * The pod that asked, if its policies forbid the lookup, or `unknown` for a pod address that no known pod has. Null if
+ * the client may ask.
+ */
 export function deniedClient(state: State, { ip, uid }: DnsClient): Pod | 'unknown' | null {
   if (list(state, networkPolicies).length === 0 || !networkAccessOf(state).dnsEgressChecks) return null;
   const node = nodeOfPodAddress(state, ip),

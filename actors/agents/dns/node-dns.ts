@@ -13,7 +13,7 @@ import { memoize } from '../../../cluster/memoize.ts';
 import { isWorkerNode } from '../../../cluster/objects/records/nodes/workers.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 
-/** Null if the peer has no DNS port. */
+/** This node's DNS server. Null if the peer has no DNS port. */
 export function nodeDns(services: Pick<PeerServices, 'host' | 'self' | 'state'>): NodeDns | null {
   const port = services.host?.ports.dns;
   if (port === undefined) return null;

@@ -8,7 +8,10 @@ import type { DnsClient } from './egress.ts';
 import { lookup } from './zone.ts';
 import type { Zone } from './zone.ts';
 
-/** Null unless the name is that of a Service, or one of its aliases, in such a pod's namespace. */
+/**
+ * Answers a short name for a pod that resolves names as in Docker. Null unless the name is that of a Service, or one of
+ * its aliases, in the pod's namespace.
+ */
 export function lookupShortName(zone: Zone, { name, type }: DnsQuestion, client: DnsClient): DnsAnswer | null {
   if (name === '' || name.endsWith(`.${clusterDomain}`)) return null;
   const pod = podsAt(zone.state, client).find((each) => isMarked(each, dockerResolverAnnotation));

@@ -112,7 +112,7 @@ export function createAddresses(
   };
 }
 
-/** Its Event goes to the Service that has the address. */
+/** The supervised unit of one floating IP. Its Event goes to the Service that has the address. */
 export function addressUnit(services: PeerServices, ip: string): Unit {
   return {
     name: 'agents/floating-ip',

@@ -31,7 +31,7 @@ const healthy: Path = {
   testAtMisses: pathLimits.missesToConfirm,
 };
 
-/** Null if the path is healthy. */
+/** What is known about a path after one more probe. Null if the path is healthy. */
 export function afterProbe(known: Path | undefined, outcome: ProbeOutcome): Path | null {
   const path = known ?? healthy,
     { fault } = path,

@@ -9,8 +9,8 @@ import type { PodContext, Verdict } from './context.ts';
 const exitCodesOfLoss = [137, 255];
 
 /**
- * Null unless the run was lost. Call it as soon as the pod has finished: a command that exits by itself leaves its
- * sandbox running, but only until the kubelet stops that.
+ * The verdict on a scheduled run whose command was cut short. Null unless the run was lost. Call it as soon as the pod
+ * has finished: a command that exits by itself leaves its sandbox running, but only until the kubelet stops that.
  */
 export function lostRunVerdict(facts: PodContext): Verdict | null {
   if (scheduleOf(facts.pod) === undefined || facts.finished) return null;

@@ -23,7 +23,7 @@ export interface Misfit {
   readonly isPassing?: boolean;
 }
 
-/** Null if the node could run the pod once it is healthy, uncordoned and empty. */
+/** Why the node can never run the pod. Null if the node could run the pod once it is healthy, uncordoned and empty. */
 export function whyNeverRuns(pod: PodLike, node: Node, namespaceLabels?: Labels): string | null {
   const lasting = misfitsOf(pod, node, namespaceLabels).find(({ isPassing }) => isPassing !== true);
   return lasting?.why ?? shortageFor([pod], node);

@@ -94,7 +94,7 @@ export function neededFeatures({ spec }: Pick<Pod, 'spec'>): (keyof typeof featu
   return needed;
 }
 
-/** Undefined for a node that doesn't say, which is offered every pod. */
+/** The features that the node's engine reports. Undefined for a node that doesn't say, which is offered every pod. */
 export const featuresOfNode = ({ metadata }: Node): readonly string[] | undefined =>
   metadata.annotations?.[engineFeaturesAnnotation]?.split(',');
 

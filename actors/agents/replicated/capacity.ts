@@ -69,7 +69,7 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
   return { measure: () => actor.send({ type: 'changed' }), stop: () => actor.stop() };
 }
 
-/** Null if they can't be listed, or not reported yet. */
+/** Finds the copies' files that no volume uses. Null if they can't be listed, or not reported yet. */
 export function findLeftovers(services: PeerServices, done: (files: readonly CopyFile[] | null) => void): void {
   if (!supports(services.state(), 'volume-use')) return done(null);
   callEngine(services, { call: 'list-copies' }, (reply) => {

@@ -51,7 +51,7 @@ function mayRefresh(record: VolumeRecord): boolean {
   return isOpen(record) && !isComparing(record) && record.copies.length > 1;
 }
 
-/** Empty until the volume has tables. */
+/** The field that tells the engine which table of hashes to use. Empty until the volume has tables. */
 export function tableField({ tables }: VolumeRecord, copy: Copy, round?: string): { readonly table?: TableUse } {
   if (tables === undefined) return {};
   const id = `${tables}-${copy.rollbacks ?? 0}`;

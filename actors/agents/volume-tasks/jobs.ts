@@ -18,7 +18,7 @@ export interface Job {
   readonly mountEpoch: string;
 }
 
-/** Null if the task is another node's, or has to wait. */
+/** What this node has to do for a task. Null if the task is another node's, or has to wait. */
 export function jobOf(state: State, task: Task, node: string): Job | null {
   if (!isWithNode(task)) return null;
   if (task.action !== 'restore' && task.node !== node) return null;

@@ -78,7 +78,7 @@ export function write(services: PeerServices, task: Task | null, change: Change 
 
 export const claim: Step = ({ services, task }, answer) => write(services, task, claimed, answer);
 
-/** Those of the claim's pods that have been started, whether or not they still run. */
+/** Lists the containers of the claim's pods that have been started, whether or not they still run. */
 export const listContainers = ({ services, task }: Pick<Attempt, 'services' | 'task'>, answer: Answer): void =>
   services.runtime({ call: 'list' }, (result) => {
     if (!result.ok) return answer({ type: 'failed', problem: result.failure.message });

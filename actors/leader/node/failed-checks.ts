@@ -20,7 +20,7 @@ export function areMostNodesDown(state: State): boolean {
   return countNotReady(nodes) * 2 > nodes.length;
 }
 
-/** It is asked for each pod of each failed node. */
+/** How many nodes are not ready. Memoized, because it is asked for each pod of each failed node. */
 export const countNotReady = memoize(
   (nodes: readonly Node[]): number => nodes.filter((node) => !isReadyNode(node)).length,
 );

@@ -41,7 +41,10 @@ const rejected = -Infinity;
 
 const caches = new WeakMap<ClusterView, Cache>();
 
-/** Null if a plain scan is needed. Ignores nominated pods. The result is valid until the next call. */
+/**
+ * Finds the nodes that suit a pod from earlier searches. Null if a plain scan is needed. Ignores nominated pods. The
+ * result is valid until the next call.
+ */
 export function searchCached(
   candidate: Candidate,
   view: ClusterView,

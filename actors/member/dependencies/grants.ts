@@ -41,7 +41,10 @@ export const grantAccounts = (state: State): readonly KubeObject[] =>
     ({ metadata }) => metadata.labels?.[personLabel] === metadata.name,
   );
 
-/** Null if the person's newest kubeconfig has an address that belongs to no single node, such as the virtual IP. */
+/**
+ * The nodes to which a person's kubeconfig leads. Null if the person's newest kubeconfig has an address that belongs to
+ * no single node, such as the virtual IP.
+ */
 export function nodesReachedBy(state: State, account: KubeObject): readonly string[] | null {
   const addresses = account.metadata.annotations?.[grantAddressesAnnotation]?.split(',');
   // Earlier releases recorded no addresses, but a kubeconfig can't name anything that is newer than itself.

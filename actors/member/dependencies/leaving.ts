@@ -17,7 +17,7 @@ export interface LeaveConsent {
 
 const namesMax = 20;
 
-/** Null if nothing stands in the way that waiting wouldn't cure. */
+/** Why the node may not leave. Null if nothing stands in the way that waiting wouldn't cure. */
 export function leaveRefusal(state: State, name: string, { force, abandonLocalData }: LeaveConsent): string | null {
   const isHere = ({ node }: Dependency): boolean => node === name;
   const image = pushedImageDependencies(state).find(isHere);

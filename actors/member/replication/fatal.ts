@@ -11,7 +11,7 @@ export function fatal(what: string, cause: unknown): FatalError {
   return cause instanceof FatalError ? cause : new FatalError(`${what}: ${String(cause)}`, { cause });
 }
 
-/** Such as `entry 12 of term 3 (core/pods/default/web)`. */
+/** Names an entry of the log, such as `entry 12 of term 3 (core/pods/default/web)`. */
 export function describeEntry({ index, term, kind, data }: Entry): string {
   const command = kind === 'command' ? decodeCommand(data) : null;
   const keys = command === null || isRefusal(command) ? [kind] : command.ops.map(({ key }) => key);

@@ -66,7 +66,10 @@ export function currentTarget(core: Core, sources: Sources): Target {
   return { epoch: epochOf(term), revision, level, serviceCidr, shared: sources.shared.current() };
 }
 
-/** Null if there is nothing to tell. An `earlier` target is only for a worker whose own objects haven't changed since. */
+/**
+ * The next update to send to a worker. Null if there is nothing to tell. An `earlier` target is only for a worker whose
+ * own objects haven't changed since.
+ */
 export function nextUpdate(
   outbox: Outbox,
   node: string,

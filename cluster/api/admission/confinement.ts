@@ -19,7 +19,10 @@ import { detailsOf, findings } from './podsecurity/levels.ts';
 import { confinedClaimAnnotation, isConfinedClaim } from '../../objects/kinds/open-volumes.ts';
 import type { State } from '../../state/state.ts';
 
-/** Only what a write adds is refused, so stored objects can still be scaled and deleted. */
+/**
+ * Refuses what a confined namespace may not have. Only what a write adds is refused, so stored objects can still be
+ * scaled and deleted.
+ */
 export function checkConfinement(write: Admission): Problem | null {
   const { object, old, writing } = write,
     { state, route } = writing;

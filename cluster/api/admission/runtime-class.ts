@@ -33,7 +33,10 @@ export function withRuntimeClass(write: Admission, object: KubeObject): KubeObje
   return { ...pod, spec } as Pod;
 }
 
-/** Only the class decides the overhead: neither the client nor a webhook does. */
+/**
+ * Refuses a pod whose overhead differs from its RuntimeClass's. Only the class decides the overhead: neither the client
+ * nor a webhook does.
+ */
 export function checkOverhead(write: Admission): Problem | null {
   if (!createsPod(write)) return null;
   const { spec } = write.object as Pod,

@@ -34,7 +34,7 @@ export function newKeyPair(draw: () => string): KeyPair {
   return { secret, publicKey: publicKeyInfo(point), pem };
 }
 
-/** Null if the key is damaged or of another type. */
+/** Reads a private key in PEM. Null if the key is damaged or of another type. */
 export function readKeyPair(pem: string): KeyPair | null {
   const block = firstBlock(pem);
   if (block?.type !== 'PRIVATE KEY') return null;

@@ -32,7 +32,9 @@ export interface RotationStart {
 
 type Creation = Pick<RotationStart, 'draw' | 'nowWallMs'>;
 
-/** Null if the state has no CA, or if members of an older release would ignore the announcement. */
+/**
+ * Announces the next CA. Null if the state has no CA, or if members of an older release would ignore the announcement.
+ */
 export function announceAuthority(
   state: State,
   creation: Creation,
@@ -51,7 +53,10 @@ function successorOf(old: Signer, name: string, { draw, nowWallMs }: Creation): 
   return newAuthority(name, draw, nowWallMs, { unit: draw(), notBefore: Math.min(old.notBefore, nowWallMs) });
 }
 
-/** Null while the state has no keys. A rotation in progress is absorbed and ends with this one. */
+/**
+ * The writes that begin a rotation of the cluster's keys. Null while the state has no keys. A rotation in progress is
+ * absorbed and ends with this one.
+ */
 export function beginRotation(state: State, start: RotationStart): readonly Op[] | null {
   const { draw, nowWallMs, endsAtMs } = start;
   const stored = storedAuthority(state),

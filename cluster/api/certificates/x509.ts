@@ -85,7 +85,7 @@ export function readCertificate(pem: string): (Template & { readonly issuer: asn
   }
 }
 
-/** Null if the certificate or the key is damaged, or if they don't belong together. */
+/** Reads a CA for signing. Null if the certificate or the key is damaged, or if they don't belong together. */
 export function readSigner({ cert, key }: Authority): Signer | null {
   const certificate = readCertificate(cert),
     pair = readKeyPair(key);

@@ -14,7 +14,10 @@ import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
 
-/** Also removes the aliases of images that are gone. `manifests` are the texts of the image's indexes and manifests. */
+/**
+ * The writes that record an image's aliases, and remove those of images that are gone. `manifests` are the texts of the
+ * image's indexes and manifests.
+ */
 export function aliasOps(
   state: State,
   context: ApiContext,

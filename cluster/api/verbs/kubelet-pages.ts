@@ -32,7 +32,7 @@ export function kubeletPage(asking: Asking, node: Node, path: string): ApiResult
   return method === 'GET' || method === 'HEAD' ? page(asking, node) : methodNotAllowed();
 }
 
-/** Null if the request isn't for a path of the kubelet's port. */
+/** The answer to a request for one of a kubelet's pages. Null if the request isn't for a path of the kubelet's port. */
 export function kubeletPortPage(request: Asking['request'], state: Asking['state']): ReturnType<Page> | null {
   const [, name, path = ''] = /^\/api\/v1\/nodes\/([a-z\d.-]+)(\/.+)$/.exec(request.path) ?? [];
   const node =

@@ -47,7 +47,10 @@ export function nodeBackends({ status }: Node, { port }: ProxyTarget): Backends 
   return [{ host: address('InternalIP') ?? address('ExternalIP') ?? '', port: number }];
 }
 
-/** Only addresses of the namespace's own pods count: anyone who can write an EndpointSlice can name any address. */
+/**
+ * The addresses to which a Service's proxy may connect. Only addresses of the namespace's own pods count: anyone who
+ * can write an EndpointSlice can name any address.
+ */
 export function serviceBackends({ metadata, spec }: Service, { name, port }: ProxyTarget, state: State): Backends {
   const namespace = metadata.namespace ?? '',
     number = portNumber(port);

@@ -8,7 +8,10 @@ import type { KubeObject } from '../../objects/types.ts';
 /** Each warning is a header of the response, and clients limit their total size. */
 const warningsMax = 10;
 
-/** Only for keys that this write adds or changes. `templatePath` ends with a dot, and is empty if there is no template. */
+/**
+ * Warnings about the keys of labels and annotations that this write adds or changes. `templatePath` ends with a dot,
+ * and is empty if there is no template.
+ */
 export function keyWarnings(object: KubeObject, old: KubeObject | null, templatePath: string): string[] {
   const warnings: string[] = [];
   function check(prefix: string, kinds: readonly string[]): void {

@@ -19,7 +19,7 @@ const podPaths: ReadonlyMap<string, string> = new Map([
   ['batch/v1 CronJob', 'spec.jobTemplate.spec.template.'],
 ]);
 
-/** Undefined for a kind that has no pod's spec. */
+/** The path of the pod's spec in an object. Undefined for a kind that has no pod's spec. */
 export const podPathOf = ({ apiVersion, kind }: KubeObject): string | undefined =>
   podPaths.get(`${apiVersion} ${kind}`);
 

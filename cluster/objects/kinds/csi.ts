@@ -76,7 +76,7 @@ export const csiNodeKey = (name: string): ObjectKey => objectKey(csiResources.no
 /** The built-in classes write their volumes in the form of CSI, but have no driver. */
 export const isBuiltInDriver = (name: string): boolean => name === localProvisioner || name === replicatedProvisioner;
 
-/** Null unless a CSI driver provides the volume. */
+/** The driver and the handle of a volume. Null unless a CSI driver provides the volume. */
 export const csiVolumeOf = ({ spec: { csi } }: PersistentVolume): CsiVolume | null =>
   csi === undefined || isBuiltInDriver(csi.driver) ? null : { driver: csi.driver, handle: csi.volumeHandle };
 

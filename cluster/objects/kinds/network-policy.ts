@@ -9,7 +9,7 @@ export const networkPolicies = resourceName('networking.k8s.io/networkpolicies')
 /** Makes a policy a boundary, which only narrows what others allow. Only an administrator may write a preview's. */
 export const boundaryLabel = shoalKey('boundary');
 
-/** Null for an ordinary policy. */
+/** Which kind of boundary a NetworkPolicy draws. Null for an ordinary policy. */
 export function boundaryOf({ metadata }: KubeObject): 'project' | 'preview' | 'namespace' | null {
   const layer = metadata.labels?.[boundaryLabel];
   return layer === 'project' || layer === 'preview' || layer === 'namespace' ? layer : null;

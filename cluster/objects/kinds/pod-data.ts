@@ -92,7 +92,7 @@ const wordsOf = (text: string): string[] => text.toLowerCase().split(/[^a-z]+/);
 export const runsDatabase = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => databases.test(program) || stores.test(program));
 
-/** Not one that is often used as a cache. */
+/** Whether a pod runs a database, other than one that is often used as a cache. */
 export const runsDurableDatabase = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => databases.test(program));
 

@@ -14,7 +14,7 @@ export const replicatedDataFinalizer = 'shoal.dev/replicated-data';
 /** On a PersistentVolume, these start as the class's parameters. An administrator may change them. */
 export const copiesAnnotation = 'shoal.dev/copies';
 export const minCopiesAnnotation = 'shoal.dev/min-copies';
-/** Likewise, but a claim may have it too, and then takes precedence. */
+/** On a PersistentVolume, this starts as a parameter too. A claim may also have it, and then takes precedence. */
 export const writeThroughAnnotation = 'shoal.dev/write-through';
 /** On a claim. With `false`, its file system journals only metadata, and with `true` also a database's data. */
 export const dataJournalAnnotation = shoalKey('data-journal');
@@ -65,7 +65,7 @@ export const writeThroughOf = (claim: KubeObject | null, volume: KubeObject | nu
 export const skipsDataJournal = (claim: KubeObject | null): boolean =>
   claim?.metadata.annotations?.[dataJournalAnnotation] === 'false';
 
-/** Its name is also that of its record, and is safe to use as a file name. */
+/** Whether the volume is a replicated one. Its name is also that of its record, and is safe to use as a file name. */
 export const isReplicatedVolume = ({ metadata, spec: { csi } }: PersistentVolume): boolean =>
   csi?.driver === replicatedProvisioner && csi.volumeHandle === metadata.name;
 

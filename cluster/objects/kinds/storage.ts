@@ -112,7 +112,7 @@ export function claimNamesOf(pod: Pod): readonly string[] {
 export const isClaimBound = (claim: PersistentVolumeClaim): boolean =>
   claim.status?.phase === 'Bound' && (claim.spec.volumeName ?? '') !== '';
 
-/** Empty if the object has no class. */
+/** The name of the storage class. Empty if the object has no class. */
 export function classNameOf(object: PersistentVolume | PersistentVolumeClaim): string {
   return object.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? object.spec.storageClassName ?? '';
 }

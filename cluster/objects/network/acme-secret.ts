@@ -29,7 +29,10 @@ export function issuedMark(held: HeldCertificate, data: Secret['data']): Readonl
   return { [annotation]: JSON.stringify({ directory, names, ...dates, sha256: digestOf(data) }) };
 }
 
-/** Null if the Secret is someone else's, or someone has replaced its certificate or frozen it. */
+/**
+ * The certificate that Shoal has stored in a Secret. Null if the Secret is someone else's, or someone has replaced its
+ * certificate or frozen it.
+ */
 export const heldIn = memoize(({ metadata, data, immutable }: Secret): HeldCertificate | null => {
   let mark: unknown;
   try {

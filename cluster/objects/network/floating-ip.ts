@@ -37,7 +37,7 @@ export interface FloatingIpSupport {
 /** On a Node, as JSON, while the cluster has floating addresses. */
 export const supportAnnotation = 'shoal.dev/floating-ip-support';
 
-/** Null until the node has reported. */
+/** What the node reports about its ability to hold a floating IP. Null until the node has reported. */
 export function supportOf({ metadata }: Node): FloatingIpSupport | null {
   try {
     const { problem, apiProblem, failing } = JSON.parse(metadata.annotations?.[supportAnnotation] ?? '') as Record<

@@ -14,7 +14,7 @@ export interface IngressLoad {
   readonly wasRestarted: boolean;
 }
 
-/** Null if the node reports nothing, or something unreadable. */
+/** What the node reports about the load of its ingress. Null if the node reports nothing, or something unreadable. */
 export function ingressLoadOf({ metadata }: KubeObject): IngressLoad | null {
   const text = metadata.annotations?.[ingressLoadAnnotation];
   if (text === undefined) return null;

@@ -94,7 +94,7 @@ function pathIn(ingress: KubeObject, entry: unknown): Pick<IngressRoute, 'path' 
   return exact === undefined ? { path, pathType } : { path: exact.replaceAll('[.]', '.'), pathType: 'Exact' };
 }
 
-/** Those of its rules and of `spec.tls`. */
+/** The hosts of an Ingress's rules and of its `spec.tls`. */
 export const hostsOf = memoize((ingress: KubeObject): readonly string[] => {
   const hosts = [
     ...listAt(ingress, 'spec.rules').map((rule) => textAt(rule, 'host')),

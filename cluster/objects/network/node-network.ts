@@ -15,7 +15,9 @@ export function internalAddress(node: Node): string | null {
   return found?.address ?? null;
 }
 
-/** Null if the node has no subnet, or one that is too large or too small to route. */
+/**
+ * The node's range of pod addresses. Null if the node has no subnet, or one that is too large or too small to route.
+ */
 export const podSubnet = memoize((node: Node): Subnet | null => {
   const subnet = parseSubnet(node.spec?.podCIDR ?? '');
   return subnet !== null && subnet.prefix >= 16 && subnet.prefix <= 30 ? subnet : null;
@@ -29,7 +31,7 @@ export function probeAddress(subnet: Subnet | null): string | null {
   return subnet === null || subnet.size < 16 ? null : formatAddress(subnet.base + subnet.size - 2);
 }
 
-/** Null for a Node that no peer registered. Such a node is not part of the pod network. */
+/** The id of the node's peer. Null for a Node that no peer registered. Such a node is not part of the pod network. */
 export function owningPeer(node: Node): string | null {
   return node.metadata.annotations?.['shoal.dev/peer-id'] ?? null;
 }
@@ -64,13 +66,13 @@ export const withNatAddress = (node: Node, address: string | null): Node =>
 
 const noHairpinAnnotation = 'shoal.dev/no-hairpin';
 
-/** Its address is that of a router which doesn't forward to it from its own LAN. */
+/** Whether the node's address is that of a router which doesn't forward to it from its own LAN. */
 export const hasNoHairpin = (node: Node): boolean => node.metadata.annotations?.[noHairpinAnnotation] === 'true';
 
 export const withNoHairpin = (node: Node, isSo: boolean): Node =>
   withAnnotation(node, noHairpinAnnotation, isSo ? 'true' : null);
 
-/** Null removes it. Returns the same object if nothing changes. */
+/** Sets an annotation, or with null removes it. Returns the same object if nothing changes. */
 export function withAnnotation(node: Node, name: string, value: string | null): Node {
   const { [name]: before = null, ...others } = node.metadata.annotations ?? {};
   if (value === before) return node;

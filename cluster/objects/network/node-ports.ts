@@ -11,7 +11,7 @@ export function portName(port: number | string, protocol = 'TCP'): string {
   return `${port}/${protocol}`;
 }
 
-/** Null if the node serves no API, or its annotation is no port. */
+/** The port of the node's API. Null if the node serves no API, or its annotation is no port. */
 export function apiPortOf(node: Node | null): number | null {
   const port = Number(node?.metadata.annotations?.['shoal.dev/api-port']);
   return Number.isInteger(port) && port > 0 && port <= 65_535 ? port : null;

@@ -36,7 +36,7 @@ export interface Detour {
 
 export const everyNode = '*';
 
-/** Null removes the annotation. Returns the same object if nothing changes. */
+/** Sets the node's WireGuard annotation, or with null removes it. Returns the same object if nothing changes. */
 export function withWireguard(node: Node, status: NodeWireguard | null): Node {
   if (status === null) return withAnnotation(node, annotation, null);
   const { backend, publicKey, problem, mtu, detours } = status;
@@ -55,7 +55,10 @@ export function withWireguard(node: Node, status: NodeWireguard | null): Node {
 
 const parsed = new WeakMap<Node, NodeWireguard | null>();
 
-/** Null if the node has published nothing usable. Anyone who may edit a Node can write here, so all of it is checked. */
+/**
+ * The node's WireGuard status. Null if the node has published nothing usable. Anyone who may edit a Node can write
+ * here, so all of it is checked.
+ */
 export function wireguardOf(node: Node): NodeWireguard | null {
   const text = node.metadata.annotations?.[annotation];
   if (text === undefined) return null;

@@ -72,7 +72,7 @@ const patterns = pathFaults.map((fault) => ({
   pattern: new RegExp(`^${phrases[fault].replace('BYTES', '(?<bytes>\\d{1,5})')} (?<names>.+)$`),
 }));
 
-/** Null if the node doesn't answer probes. */
+/** What the node reports about its paths to the others. Null if the node doesn't answer probes. */
 export function reportOf(node: Node): PathReport | null {
   const condition = conditionOf(node.status?.conditions, pathCondition);
   if (condition === null || condition.status === 'Unknown') return null;

@@ -11,9 +11,9 @@ export const personLabel = 'shoal.dev/access';
 
 /** On a person's ServiceAccount: when the kubeconfig that lasts longest expires. */
 export const grantExpiryAnnotation = shoalKey('access-expires-at');
-/** Likewise: the id of the key that signed the newest token. */
+/** On a grant: the id of the key that signed the newest token. */
 export const grantKeyAnnotation = shoalKey('access-key');
-/** Likewise: where the newest kubeconfig leads, separated by commas. Each is a node's address or the virtual IP. */
+/** On a grant: where the newest kubeconfig leads, separated by commas. Each is a node's address or the virtual IP. */
 export const grantAddressesAnnotation = shoalKey('access-addresses');
 /** Stands for any other address, such as a load balancer's. */
 export const otherAddress = 'other';

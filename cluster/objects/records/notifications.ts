@@ -51,7 +51,7 @@ export function withPause(secret: KubeObject): KubeObject {
   return isInUse ? withAt(secret, 'data.paused', btoa('true')) : secret;
 }
 
-/** Null unless it is an HTTP or HTTPS URL. */
+/** Reads a receiver's address. Null unless it is an HTTP or HTTPS URL. */
 export function receiverUrl(text: string): URL | null {
   return /^https?:\/\/\S+$/i.test(text) ? URL.parse(text) : null;
 }

@@ -94,7 +94,7 @@ export function previewTermsOf(account: KubeObject | null): PreviewTerms | null 
   return isTerms(terms) && termsError(terms as PreviewTerms) === null ? (terms as PreviewTerms) : null;
 }
 
-/** Null unless the Namespace is a preview. */
+/** The preview that a Namespace holds. Null unless the Namespace is a preview. */
 export function previewOf(namespace: KubeObject | null): Preview | null {
   const preview = parsed(namespace, previewAnnotation);
   return isPreview(preview) && (preview as Preview).name === namespace?.metadata.name ? (preview as Preview) : null;

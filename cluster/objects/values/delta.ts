@@ -19,7 +19,10 @@ import type { Json, JsonObject } from './json.ts';
 export type Delta = Json;
 type Edits = Record<string, Delta>;
 
-/** Undefined if the two are the same. As in JSON, a field that holds `undefined` is absent. */
+/**
+ * The delta that turns `before` into `after`. Undefined if the two are the same. As in JSON, a field that holds
+ * `undefined` is absent.
+ */
 export function deltaOf(before: Json | undefined, after: Json): Delta | undefined {
   if (before === after) return undefined;
   if (typeof after !== 'object' || after === null) return after;
@@ -55,7 +58,10 @@ function listDelta(before: readonly Json[], after: readonly Json[]): Delta | und
   return edits === undefined && before.length === after.length ? undefined : [edits ?? {}, after.length];
 }
 
-/** Undefined if the delta is malformed, doesn't fit `before`, or nests its result deeper than `levels`. */
+/**
+ * The result of a delta. Undefined if the delta is malformed, doesn't fit `before`, or nests its result deeper than
+ * `levels`.
+ */
 export function applyDelta(before: Json | undefined, delta: Delta, levels: number): Json | undefined {
   if (typeof delta !== 'object' || delta === null) return delta;
   if (levels === 0) return undefined;

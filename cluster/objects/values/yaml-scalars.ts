@@ -5,7 +5,7 @@ import type { Scalar } from 'yaml';
 
 type Primitive = string | number | boolean | null;
 
-/** Undefined if JSON can't hold the value, or if the text doesn't match its tag. */
+/** The value of a YAML scalar. Undefined if JSON can't hold the value, or if the text doesn't match its tag. */
 export function scalarValue({ source = '', type, tag }: Scalar): Primitive | undefined {
   if (tag === undefined) return type === undefined || type === 'PLAIN' ? plainValue(source) : source;
   const value = plainValue(source);

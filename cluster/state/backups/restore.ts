@@ -45,7 +45,7 @@ export function withRestoredSettings<T extends { metadata: { name: string; label
   return { ...node, metadata, ...(taints.length === 0 ? {} : { spec: { taints } }) };
 }
 
-/** Its `creationTimestamp` is the time of the restore. */
+/** The record that marks a restored cluster. Its `creationTimestamp` is the time of the restore. */
 export const restoreMarkKey: ObjectKey = objectKey(recordResource('settings'), '', 'restore');
 
 /** A restore keeps the uid of `kube-system`, so a restored cluster is known by its mark. */

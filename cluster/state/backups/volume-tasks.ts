@@ -30,14 +30,14 @@ import { recordOf } from '../volumes/replicated-volumes.ts';
 import type { TaskSummary } from '../volumes/volume-listing.ts';
 import { scheduleOf } from '../../objects/records/projects/schedules.ts';
 
-/** Those that concern a claim. */
+/** The tasks that concern a claim. */
 export const allTasks = (state: State): readonly VolumeTask[] => list<Task>(state, volumeTasks).filter(isOfClaim);
 
 /** The unfinished tasks of restores that switch several claims together. */
 export const groupedTasks = (state: State): readonly GroupedTask[] =>
   allTasks(state).filter((task): task is GroupedTask => 'group' in task && !isFinished(task));
 
-/** Null if the claim is gone, even if another has its name. */
+/** The claim that a task is about. Null if the claim is gone, even if another has its name. */
 export function claimOfTask(
   state: State,
   { claim: { namespace, name, uid } }: VolumeTask,
@@ -62,8 +62,8 @@ export const irreplaceablePod = (state: State, claim: ClaimReference): Pod | und
   podsUsing(state, claim).find((pod) => isIrreplaceable(pod) && scheduleOf(pod) === undefined);
 
 /**
- * Such a pod that a move or a restore waits for. That leaves out one that can't run, because the claim is missing, its
- * node is lost or its volume isn't mounted: only the restore would end that pod's wait.
+ * An irreplaceable pod that a move or a restore waits for. That leaves out one that can't run, because the claim is
+ * missing, its node is lost or its volume isn't mounted: only the restore would end that pod's wait.
  */
 export function podToAwait(state: State, task: SwapTask): Pod | undefined {
   const volume = boundVolumeOf(state, claimOfTask(state, task));

@@ -15,7 +15,10 @@ export const revisionsIn = (state: State, namespace: string): readonly KubeObjec
     list(state, resource, namespace),
   );
 
-/** Undefined if the revision was made since the tag's last push. */
+/**
+ * The image that a tag stood for when a revision was made. Undefined if the revision was made since the tag's last
+ * push.
+ */
 export const formerImageOf = (
   former: readonly FormerImage[] | undefined,
   { metadata }: KubeObject,

@@ -12,7 +12,10 @@ import { get, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
 import { createGrouping } from '../grouping.ts';
 
-/** Null if a replacement of the pod would need nothing from a registry on this node. */
+/**
+ * An image of the pod that the node lacks. Null if a replacement of the pod would need nothing from a registry on this
+ * node.
+ */
 export function missingImageOn(state: State, pod: Pod, node: string): MissingImage | null {
   const key = sparesKeyOf(pod),
     nodeInfo = get<Node>(state, objectKey(resources.nodes, '', node))?.status?.nodeInfo;

@@ -26,7 +26,7 @@ import { activeZone, dnsCredentialKey, zoneSettingsKey } from './zone.ts';
 export const acmeSettingsKey = objectKey(resources.configMaps, ingressNames.namespace, ingressNames.settings);
 export const acmeAccountKey = objectKey(acmeAccounts, '', 'account');
 
-/** Null unless certificates are turned on. `version` changes with any setting. */
+/** The settings of ACME. Null unless certificates are turned on. `version` changes with any setting. */
 export function acmeSettingsOf(state: State): (AcmeSettings & { readonly version: string }) | null {
   const stored = get<ConfigMap>(state, acmeSettingsKey);
   const { email, directory, ca, resolver, limits } = stored?.data ?? {};

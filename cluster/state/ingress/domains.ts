@@ -86,7 +86,10 @@ export function hasCertificate(state: State, { host, secrets }: Domain): boolean
 
 export const isOrdered = ({ routes }: Domain): boolean => routes.some(({ ingress }) => asksForCertificates(ingress));
 
-/** It changes with whatever makes an earlier visit meaningless. A renewal doesn't. */
+/**
+ * A hash of how a domain is served. It changes with whatever makes an earlier visit meaningless, which a renewal
+ * doesn't.
+ */
 export function versionOf(state: State, domain: Domain): number {
   const routes = domain.routes.map(({ ingress: { metadata }, ...route }) => [
     Object.values(route),

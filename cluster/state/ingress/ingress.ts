@@ -24,7 +24,7 @@ export const usersIngresses = (state: State): readonly KubeObject[] => withoutOw
 
 const byHost = createGrouping(ingresses, hostsOf);
 
-/** Those with the host in a rule or in `spec.tls`. The list is the same array until one of them changes. */
+/** The Ingresses with the host in a rule or in `spec.tls`. The list is the same array until one of them changes. */
 export const ingressesNaming = (state: State, host: string): readonly KubeObject[] => byHost(state, host).values();
 
 const ofClass = memoize((ingressClass: KubeObject) =>
@@ -40,7 +40,10 @@ const ofClass = memoize((ingressClass: KubeObject) =>
 
 const none: readonly KubeObject[] = [];
 
-/** Those that the Traefik of `shoal ingress enable` serves. The list is the same array until one of them changes. */
+/**
+ * The Ingresses that the Traefik of `shoal ingress enable` serves. The list is the same array until one of them
+ * changes.
+ */
 export const servedIngresses = (state: State): readonly KubeObject[] => servedAmong(state, usersIngresses(state));
 
 export function servedAmong(state: State, candidates: readonly KubeObject[]): readonly KubeObject[] {

@@ -34,7 +34,10 @@ export function zoneSettingsOf(state: State): ZoneSettings | null {
   return isDnsProvider(provider) && zone && owner && legoImage ? { provider, zone, owner, legoImage, server } : null;
 }
 
-/** Null unless Shoal may write to the zone. A restored cluster has the settings, but not the program. */
+/**
+ * The settings of the DNS zone. Null unless Shoal may write to the zone. A restored cluster has the settings, but not
+ * the program.
+ */
 export const activeZone = (state: State): ZoneSettings | null =>
   get(state, dnsProgramKey) === null ? null : zoneSettingsOf(state);
 

@@ -53,7 +53,7 @@ export const isInUse = (state: State, name: string): boolean =>
  */
 export type Closing = 'closed' | 'due' | 'undecided';
 
-/** Undefined if the namespace is meant to be open. */
+/** Whether and how the namespace is closed. Undefined if the namespace is meant to be open. */
 export function closingOf(state: State, name: string): Closing | undefined {
   const namespace = get(state, objectKey(resources.namespaces, '', name));
   if (isClosed(namespace)) return 'closed';

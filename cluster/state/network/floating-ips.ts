@@ -124,7 +124,7 @@ export const holdingTraits = (node: Node): unknown => [
   node.metadata.labels?.[excludeFromBalancersLabel] !== undefined,
 ];
 
-/** Such as `a, b: it is not on that LAN; c: arping is missing`. */
+/** Says why nodes can't hold an address, such as `a, b: it is not on that LAN; c: arping is missing`. */
 export function describeObstacles(nodes: readonly Node[], ip: string, use: AddressUse): string {
   const { namedNodesMax } = floatingIpLimits;
   const groups = [...Map.groupBy(nodes, (node) => holdingObstacle(node, ip, use))].filter(

@@ -5,6 +5,6 @@ import { lacksEngine } from '../../objects/network/node-network.ts';
 import { isWitnessNode } from '../../objects/records/nodes/witness.ts';
 import type { Node } from '../../objects/types.ts';
 
-/** It runs containers, but has no pod network. Only a node that has one reports its LANs. */
+/** Whether the node runs containers, but has no pod network. Only a node that has one reports its LANs. */
 export const cannotIsolate = (node: Node): boolean =>
   !isWitnessNode(node) && node.status?.nodeInfo !== undefined && !lacksEngine(node) && lansOf(node) === null;

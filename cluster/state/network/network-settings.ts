@@ -31,7 +31,7 @@ export function networkAccessOf(state: State): NetworkAccess {
   return parseNetworkAccess(get<ConfigMap>(state, networkConfigKey));
 }
 
-/** Null while IPv6 is off. */
+/** The pods' IPv6 prefix. Null while IPv6 is off. */
 export const ipv6PrefixOf = (state: State): string | null =>
   parseIpv6Prefix(get<ConfigMap>(state, networkConfigKey)?.data?.['ipv6Prefix']);
 

@@ -100,7 +100,7 @@ function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAd
 }
 
 const addressOf = (pod: Pod): string => pod.status?.podIP ?? '';
-/** Empty unless the pod uses an address of the pod network. */
+/** The address that a pod holds. Empty unless the pod uses an address of the pod network. */
 export const heldAddressOf = (pod: Pod): string => (isOnPodNetwork(pod) ? addressOf(pod) : '');
 const isOnPodNetwork = (pod: Pod): boolean => pod.spec.hostNetwork !== true && !isEnded(pod);
 const holderOf = (pod: Pod): Holder => [addressOf(pod), hashText(pod.metadata.uid)];

@@ -44,7 +44,7 @@ export interface ChosenPath extends Pick<PodPath, 'way' | 'relay' | 'mtu' | 'tri
 /** The state returns the same list until a node changes, and simulated peers share it. */
 const cache = new WeakMap<readonly Node[], PodPaths>();
 
-/** Null under the other backends. */
+/** The paths between nodes under the backends `adaptive` and `wireguard`. Null under the other backends. */
 export function podPathsIn(state: State): PodPaths | null {
   const backend = backendOf(state);
   if (backend !== 'adaptive' && backend !== 'wireguard') return null;

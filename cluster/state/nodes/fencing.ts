@@ -18,7 +18,10 @@ import { mobilityOf, persistentVolumesOf } from '../mobility.ts';
 import { get, list, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
 
-/** Null unless the pod has the annotation or a replicated volume, or is a scheduled run. The first of these sets the length. */
+/**
+ * The terms of a pod's fencing lease. Null unless the pod has the annotation or a replicated volume, or is a scheduled
+ * run. The first of these sets the length.
+ */
 export function leaseTermsOf(state: State, pod: Pod, electionTimeoutMs?: number): LeaseTerms | null {
   const volumes = replicatedHandlesOf(state, pod);
   const seconds = leaseSecondsOf(pod) ?? (volumes.length > 0 ? volumeLeaseSeconds(electionTimeoutMs) : null);

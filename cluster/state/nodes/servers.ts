@@ -14,7 +14,7 @@ import type { State } from '../state.ts';
 /** The same array until a Node changes. */
 export const serversIn = (state: State): readonly Node[] => serversAmong(list<Node>(state, resources.nodes));
 
-/** Those that may get copies of replicated volumes. */
+/** The servers that may get copies of replicated volumes. */
 export const storageServersIn = (state: State): readonly Node[] => storageServersAmong(serversIn(state));
 
 export const witnessesIn = (state: State): readonly Node[] => witnessesAmong(list<Node>(state, resources.nodes));

@@ -5,7 +5,7 @@ import { at } from '../../objects/fields.ts';
 import { lockKey } from '../../protocol/project-fence.ts';
 import type { Contents } from '../state.ts';
 
-/** Null while the fence is current. */
+/** Refuses a write whose author no longer holds the project's lock. Null while the fence is current. */
 export function fenceRefusal({ objects }: Contents, { namespace, holder, transitions }: ProjectFence): Refusal | null {
   const lease = objects.get(lockKey(namespace));
   if (at(lease, 'spec.holderIdentity') === holder && at(lease, 'spec.leaseTransitions') === transitions) return null;

@@ -16,7 +16,7 @@ import type { State } from '../state.ts';
 import { namespaceNamed } from './previews.ts';
 import { namespaceUidOf } from './project-runs.ts';
 
-/** Null if the project isn't protected. */
+/** Who has protected a project. Null if the project isn't protected. */
 export function protectorIn(state: State, namespace: string): Protector | null {
   const choices = choicesIn(get(state, objectKey(resources.configMaps, namespace, choicesRecordName)));
   return protectorOf(namespaceNamed(state, namespace), choices);

@@ -40,7 +40,7 @@ export function mustWaitFor(pod: Pod, claim: PersistentVolumeClaim, other: Pod):
   return controllerOf(other)?.uid !== controllerOf(pod)?.uid || !isActive(other);
 }
 
-/** Those of `others` that have started on the claim, and that this pod waits for. */
+/** The pods of `others` that have started on the claim, and that this pod waits for. */
 export function predecessorsOf(
   state: State,
   pod: Pod,

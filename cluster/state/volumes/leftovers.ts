@@ -41,6 +41,6 @@ export const allLeftovers = (state: State): readonly Leftover[] =>
       }),
   );
 
-/** Those that a salvage could start from. */
+/** The leftover copies that a salvage could start from. */
 export const leftoversOf = (state: State, volume: string): readonly Leftover[] =>
   allLeftovers(state).filter((file) => file.volume === volume && !file.isBeingDeleted);

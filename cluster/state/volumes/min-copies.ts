@@ -51,7 +51,7 @@ export function formerMinCopiesOf({ metadata }: PersistentVolume): number | null
   return Number.isInteger(former) && former >= 1 ? former : null;
 }
 
-/** Null if the volume's settings are invalid. */
+/** The volume with its minimum of copies raised again. Null if the volume's settings are invalid. */
 export function withMinimumRaised(volume: PersistentVolume, former: number): PersistentVolume | null {
   const stated = redundancyOf(volume);
   if (typeof stated === 'string') return null;

@@ -278,7 +278,7 @@ export async function notesWithoutRepository(client: RawClient): Promise<Pick<Ba
   return skipped.length === 0 ? {} : { skipped: skipped.slice(0, backupLimits.skippedMax) };
 }
 
-/** Empty if the peer is too old to plan. */
+/** Asks the peer what a backup would hold. Empty if the peer is too old to plan. */
 export async function fetchPlan(client: RawClient): Promise<BackupPlan> {
   const { status, body } = await client.send('GET', `${backupPath}/plan`);
   if (status === 404 || status === 409) return { nodes: [], images: [] };

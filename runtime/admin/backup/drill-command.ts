@@ -213,7 +213,10 @@ async function awaitPod(member: Member, client: RawClient, name: string, signal:
   });
 }
 
-/** Also those of members that are gone, if this member runs the drill. Waits until its own have let go of the files. */
+/**
+ * Removes this member's pods for drill commands, and those of members that are gone if it runs the drill. Waits until
+ * its own have let go of the files.
+ */
 export async function removeCommandPods(member: Member, isDrilling: boolean): Promise<void> {
   const client = openLocalClient(member.dir);
   const isOwn = (pod: Pod): boolean => pod.spec.nodeName === member.name;

@@ -13,7 +13,7 @@ import { addLimits } from '../../../cluster/limits/add.ts';
 
 const plurals = ['deployments', 'statefulsets', 'daemonsets'];
 
-/** It waits as long as a chore does. The client must outlast an election. */
+/** Waits for the restored workloads, as long as a chore would. The client must outlast an election. */
 export async function awaitWorkloads(
   client: RawClient,
   saved: State,

@@ -9,7 +9,7 @@ export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'm
 
 const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeDeleted'];
 
-/** Null if the node is healthy, and runs `version` if one is given. */
+/** What is wrong with a node. Null if the node is healthy, and runs `version` if one is given. */
 export function problemOf(status: ClusterStatus, node: string, version?: string): string | null {
   const peer = [...status.members, ...(status.workers ?? [])].find(({ name }) => name === node);
   if (peer === undefined) return `${node} is not in the cluster`;

@@ -144,8 +144,8 @@ export async function lowerForTwoServers(site: ChoreContext, isGiven: boolean | 
 }
 
 /**
- * This never blocks writes: a higher minimum takes effect only once that many copies are in sync. With `keepsPairs`, a
- * default minimum stays low on two servers.
+ * The steps that raise lowered minimums of copies again. This never blocks writes: a higher minimum takes effect only
+ * once that many copies are in sync. With `keepsPairs`, a default minimum stays low on two servers.
  */
 export async function restoreMinimums(
   site: ChoreContext,

@@ -3,7 +3,7 @@
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../../sdk/client.ts';
 
-/** Its value is the volume's name as the user knows it. */
+/** Marks an import that hasn't finished. Its value is the volume's name as the user knows it. */
 export const importAnnotation = 'shoal.dev/unfinished-import';
 
 /** What is wrong with the claim and how to mend it, or null if no import into it is unfinished. */

@@ -106,7 +106,7 @@ async function podsNow({ client, namespace }: LiveProject, workload: KubeObject)
   return podsOf(workload, (await client.list<Pod>(podKind, { namespace })).items);
 }
 
-/** These services, and all that they depend on. */
+/** Returns these services, and all that they depend on. */
 export async function withDependencies(project: LiveProject, services: readonly LiveService[]): Promise<LiveService[]> {
   const after = await dependenciesOf(project),
     labels = new Set(services.map(({ label }) => label));

@@ -80,7 +80,7 @@ export interface DockerContainer {
   readonly Mounts: readonly { Name?: string; Source: string; Destination: string; RW: boolean }[];
 }
 
-/** None, if Docker doesn't run. */
+/** The containers of the local Docker. None, if Docker doesn't run. */
 export async function dockerContainers(): Promise<DockerContainer[]> {
   const ids = (await docker('ps', '--all', '--quiet').catch(() => '')).split('\n').filter(Boolean);
   if (ids.length === 0) return [];

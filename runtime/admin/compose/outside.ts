@@ -33,7 +33,7 @@ export function outsideOf(argument: string, access: 'read' | 'write'): Outside {
   return { type: 'folder', path };
 }
 
-/** Null for an anonymous volume that no container of Compose has. */
+/** Where a volume's data lies outside the cluster. Null for an anonymous volume that no container of Compose has. */
 export function homeOf(
   project: LiveProject,
   { home }: ProjectVolume,

@@ -109,7 +109,7 @@ export async function servicesOf(project: LiveProject, names: readonly string[] 
   });
 }
 
-/** Its own service, and those that use its network. */
+/** The labels of a workload's own service, and of those that use its network. */
 export const labelsOf = (workload: KubeObject): string[] => [serviceOf(workload) ?? [], guestsOf(workload)].flat();
 
 /** Commands act on a pod's first container. This makes it the named one. */
@@ -169,7 +169,7 @@ export const containerOf = ({ metadata, spec }: Pod): ContainerName => ({
   container: spec.containers[0]?.name ?? '',
 });
 
-/** Its arguments are the whole command. */
+/** A program that runs in the pod. Its arguments are the whole command. */
 export const podProgram =
   ({ endpoint }: Pick<LiveProject, 'endpoint'>, pod: Pod): Program =>
   (args, streams) =>

@@ -20,7 +20,7 @@ export interface RunMount {
   readonly readOnly: boolean;
 }
 
-/** Null unless it is `[SOURCE:]TARGET[:OPTIONS]`. */
+/** Reads the argument of `run -v`. Null unless it is `[SOURCE:]TARGET[:OPTIONS]`. */
 export function parseRunMount(text: string): RunMount | null {
   const [, source = '', target, options = 'rw'] =
     /^(?:((?:[a-z]:\\)?[^:]+):)?(\/[^:]*)(?::([^:]+))?$/i.exec(text) ?? [];

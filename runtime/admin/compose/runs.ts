@@ -34,7 +34,7 @@ const lineCharsMax = 2 ** 20;
 const nodesAtOnce = 16,
   connectMs = 5000;
 
-/** Null if the cluster keeps none yet, or the user may not read it. */
+/** The project's kept runs and logs. Null if the cluster keeps none yet, or the user may not read it. */
 export const historyOf = ({ client, namespace }: LiveProject): Promise<ProjectHistory | null> =>
   client.request<ProjectHistory>('GET', keptLogsPath(namespace)).catch((error: unknown) => {
     if (error instanceof ApiError && [403, 404].includes(error.code)) return null;

@@ -44,7 +44,7 @@ export const claimOf = (objects: readonly Workload[], name: string): Workload | 
 export const isNew = ({ installed }: Situation, claim: string): boolean => claimOf(installed, claim) === undefined;
 export const isOrphan = ({ inFile }: Situation, workload: KubeObject): boolean =>
   !inFile.includes(serviceOf(workload) ?? '');
-/** It is in the file, but not among the services to deploy. */
+/** Whether a workload is in the file, but not among the services to deploy. */
 export const isUntouched = (situation: Situation, workload: KubeObject): boolean =>
   !isOrphan(situation, workload) && !situation.plan.units.some((unit) => runsIn(unit, serviceOf(workload)));
 export const isActive = (workload: KubeObject | undefined): boolean =>
@@ -84,7 +84,7 @@ export function takenBy(situation: Situation, workload: Manifest): string[] {
   return writtenBy(workload).filter((claim) => !before.includes(claim));
 }
 
-/** Those that write to a claim which `workload` takes over, although the file no longer gives it to them. */
+/** The workloads that write to a claim which `workload` takes over, although the file no longer gives it to them. */
 export function rivalsOf(situation: Situation, workload: Manifest): KubeObject[] {
   const taken = takenBy(situation, workload),
     { whole, installed } = situation;

@@ -136,7 +136,7 @@ export async function checkPathMtu(host: Host, member: string, hostIP: string): 
   ];
 }
 
-/** Null unless the peer in `dir` runs and answers. */
+/** The local peer's answer to a GET. Null unless the peer in `dir` runs and answers. */
 export async function askPeer<Answer>(dir: string, path: string): Promise<Answer | null> {
   try {
     return runningPeer(dir) === null ? null : await openLocalClient(dir).json<Answer>('GET', path);

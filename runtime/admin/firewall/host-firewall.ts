@@ -23,7 +23,7 @@ export interface Opening {
   apply(): Promise<void>;
 }
 
-/** Null if neither ufw nor firewalld is on. */
+/** Plans how to open Shoal's ports in the host's firewall. Null if neither ufw nor firewalld is on. */
 export async function planOpening(needs: FirewallNeeds): Promise<Opening | null> {
   const changes = [];
   for (const frontEnd of frontEnds()) {

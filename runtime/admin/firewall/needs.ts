@@ -44,7 +44,7 @@ export function neededPorts(
   ];
 }
 
-/** Such as `7443` or `10810-10909`. */
+/** A port or a range as text, such as `7443` or `10810-10909`. */
 export const numbersOf = ({ first, last }: Port, separator = '-'): string =>
   first === last ? `${first}` : `${first}${separator}${last}`;
 

@@ -46,7 +46,10 @@ const restartsMax = 2;
 const converted = (values: Credential, convert: (text: string) => string): Credential =>
   Object.fromEntries(Object.entries(values).map(([key, value]) => [key, convert(value)]));
 
-/** Null if DNS is off. It is paused if the settings are there without external-dns, as after a restore. */
+/**
+ * The installed DNS settings. Null if DNS is off. It is paused if the settings are there without external-dns, as after
+ * a restore.
+ */
 export async function installedDns(client: Client): Promise<(DnsPlan & { readonly isPaused: boolean }) | null> {
   const data = (await client.get<ConfigMap>(dnsConfigMap))?.data as (ZoneSettings & { image?: string }) | undefined;
   if (data === undefined) return null;

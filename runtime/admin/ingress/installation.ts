@@ -29,7 +29,7 @@ async function existing(client: Client): Promise<KubeObject[]> {
   return (await Promise.all(clusterScoped.map((object) => client.get(object)))).filter((found) => found !== null);
 }
 
-/** Also updates an installation. Resolves to whether its IngressClass is the default. */
+/** Installs or updates the ingress. Resolves to whether its IngressClass is the default. */
 export async function install(client: Client, options: Omit<ManifestOptions, 'isDefault'>): Promise<boolean> {
   for (const found of await existing(client)) {
     const what = `${found.kind} ${found.metadata.name}`;

@@ -53,7 +53,7 @@ export function sharesAuthority(a: string, b: string): boolean {
   return certificates(a).some((pem) => certificates(b).includes(pem));
 }
 
-/** Such a server is a node's own address, which may change, and then even be another member's. */
+/** Whether a server is a node's own address, which may change, and then even be another member's. */
 export const isNodeAddress = ({ url, tlsName }: Server): boolean =>
   tlsName === undefined && isIPv4(URL.parse(url)?.hostname ?? '');
 

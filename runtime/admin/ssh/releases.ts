@@ -19,7 +19,7 @@ export interface ReleaseFile {
   readonly checkout?: string;
 }
 
-/** Only those of the newest version. `given` is a file or a folder. */
+/** The release files of the newest version. `given` is a file or a folder. */
 export function findReleases(given: string | undefined): ReleaseFile[] {
   if (given !== undefined && !existsSync(given)) throw new Error(`--release ${given} does not exist`);
   const found = given !== undefined ? filesAt(given) : [...['release', '.'].flatMap(filesAt), ...ownInstallation()];

@@ -84,7 +84,7 @@ export async function surveyAgain({ options }: Session, machine: Machine): Promi
   machine.survey = await surveyMachine(machine.connection, options.dir, machine.report);
 }
 
-/** Null if the API doesn't answer from this computer. */
+/** Connects a chore to the cluster. Null if the API doesn't answer from this computer. */
 export async function openSite(session: Session): Promise<ChoreContext | null> {
   const { options, timing, machines } = session;
   const api = await openApi(() => [
@@ -146,7 +146,10 @@ export async function surveyAll(
   return machines;
 }
 
-/** Null for a worker, which has no credentials to give, and for a machine that hasn't joined. */
+/**
+ * A machine as a source of credentials. Null for a worker, which has no credentials to give, and for a machine that
+ * hasn't joined.
+ */
 export function memberOf({ survey, connection }: Machine): Member | null {
   const { kubeconfig, settings } = survey;
   if (kubeconfig === null || settings === null || !hasJoined(survey) || survey.isWorker) return null;

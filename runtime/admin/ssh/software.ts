@@ -41,7 +41,7 @@ const features: Readonly<Record<string, readonly Need[]>> = {
   'floating addresses': ['arping'],
 };
 
-/** Those for which a name on the PATH is proof enough. */
+/** The programs for which a name on the PATH is proof enough. */
 export const programs: readonly string[] = [
   ...Object.keys(packageNames).filter((name) => name !== 'cni' && name !== 'arping'),
   ...managers,
@@ -59,7 +59,10 @@ function packagesFor(needs: readonly Need[], has: ReadonlySet<string>): string[]
   return [...new Set(missing.flatMap((need) => packageNames[need][managerOf(has) ?? 'apt-get'] ?? []))];
 }
 
-/** Null if there is nothing to install. With the runtime `auto`, a machine keeps the engine that it has, or gets Docker. */
+/**
+ * The packages that a machine lacks. Null if there is nothing to install. With the runtime `auto`, a machine keeps the
+ * engine that it has, or gets Docker.
+ */
 export function missingPackages(has: ReadonlySet<string>, runtime: string): Packages | null {
   const manager = managerOf(has),
     engine = engineFor(has, runtime);

@@ -47,7 +47,7 @@ export const lockFile = '/run/shoal-add.lock';
 const bootIdFile = '/proc/sys/kernel/random/boot_id';
 export const identityScript = `echo "$(uname -n) $(cat ${bootIdFile})"`;
 
-/** That of this computer. */
+/** The host name and boot id of this computer. */
 export const ownIdentity = (): string | null =>
   existsSync(bootIdFile) ? `${hostname()} ${readFileSync(bootIdFile, 'utf8').trim()}` : null;
 

@@ -44,7 +44,10 @@ export function kubeconfigPath(cluster: string, env: NodeJS.ProcessEnv = process
   return resolve(defining ?? existing[0] ?? listed[0] ?? join(homedir(), '.kube', 'config'));
 }
 
-/** Null if there is no such context. Throws if saving the cluster would overwrite something else. */
+/**
+ * What the user's kubeconfig has saved about a cluster. Null if there is no such context. Throws if saving the cluster
+ * would overwrite something else.
+ */
 export function readSavedCluster(path: string, cluster: string): SavedCluster | null {
   if (!existsSync(path)) return null;
   const { clusters, contexts, users, contextNames, currentContext } = readKubeconfig([path]);

@@ -33,7 +33,7 @@ export function openCredentials(flags: ClientFlags): Credentials {
   throw new Error("this command needs a kubeconfig with a client certificate, such as the one in a member's directory");
 }
 
-/** Null if the context signs in another way, such as with a token. */
+/** The client certificate of the chosen context. Null if the context signs in another way, such as with a token. */
 export function findCredentials(flags: ClientFlags): Credentials | null {
   const { config, context } = chooseContext(flags),
     { cluster, user } = context;

@@ -22,7 +22,10 @@ export interface Folder {
   readonly envFiles: readonly string[];
 }
 
-/** Null if there are no compose files to read. Rejects if stored variables would stop every later deployment. */
+/**
+ * Opens the project's folder. Null if there are no compose files to read. Rejects if stored variables would stop every
+ * later deployment.
+ */
 export async function openFolder(flags: ProjectFlags): Promise<Folder | null> {
   const compose = await openCompose(flags).catch(() => null);
   if (compose === null) return null;

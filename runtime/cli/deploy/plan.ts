@@ -70,7 +70,10 @@ export async function askConsent(): Promise<void> {
   );
 }
 
-/** Undefined without a terminal, and with --yes, which promises that nothing is asked. */
+/**
+ * How to ask the user about a mounted folder. Undefined without a terminal, and with --yes, which promises that nothing
+ * is asked.
+ */
 export function folderQuestion({ yes }: { readonly yes?: boolean }): Request['ask'] {
   if (yes === true || !computer().process.stdin.isTTY || !computer().process.stdout.isTTY) return undefined;
   return async ({ service, path, target }) => {

@@ -29,8 +29,8 @@ export interface ChoreFlags extends SshFlags {
 }
 
 /**
- * Unlike other commands, `add` and `reboot` default to the cluster named `shoal`. This turns --context into --cluster,
- * or warns if the others would choose another cluster.
+ * Settles which cluster a chore acts on. Unlike other commands, `add` and `reboot` default to the cluster named
+ * `shoal`. This turns --context into --cluster, or warns if the others would choose another cluster.
  */
 export function settleTarget(command: Command): void {
   const { context, cluster, kubeconfig } = command.opts<ChoreFlags & { context?: string }>();

@@ -108,7 +108,7 @@ async function refuseOtherPeer(dir: string): Promise<void> {
   }
 }
 
-/** Null if the peer creates a cluster or has joined already. */
+/** The cluster that the service is to join. Null if the peer creates a cluster or has joined already. */
 export async function joinTarget(address: string | undefined, flags: InstallFlags): Promise<Settings['join']> {
   const stored = readSettings(flags.dir),
     { tokenFile } = flags;

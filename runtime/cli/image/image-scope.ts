@@ -8,7 +8,10 @@ export interface ScopeFlags extends ClientFlags {
   readonly namespace?: string;
 }
 
-/** Undefined if the user may do this to the shared images. Otherwise `own`, by default the kubeconfig's namespace. */
+/**
+ * The namespace to which an image command is confined. Undefined if the user may do this to the shared images.
+ * Otherwise `own`, by default the kubeconfig's namespace.
+ */
 export async function imageScope(
   flags: ScopeFlags,
   verb: 'create' | 'delete' | 'list',

@@ -29,7 +29,7 @@ export function addAcmeFlags(command: Command): Command {
     .option('--acme-limit <name=count>', `change a limit on orders: ${orderLimitNames.join(', ')}`, limit);
 }
 
-/** Null turns certificates off, and undefined leaves them as they are. */
+/** The ACME settings that the flags ask for. Null turns certificates off, and undefined leaves them as they are. */
 export function acmeSettings({
   acme,
   acmeDirectory,

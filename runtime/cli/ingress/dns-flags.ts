@@ -26,7 +26,7 @@ export function addDnsFlags(command: Command): Command {
     .option('--lego-image <image>', `the image of lego 4 (default: ${legoImage})`);
 }
 
-/** Null turns DNS off, and undefined leaves it as it is. */
+/** The DNS settings that the flags ask for. Null turns DNS off, and undefined leaves it as it is. */
 export function dnsRequest({ dns, zone, dnsImage, legoImage: lego }: DnsFlags): DnsRequest | null | undefined {
   if (typeof dns === 'string') {
     if (zone === undefined) throw new WrongCall('--dns needs --zone, such as --zone example.com');

@@ -11,7 +11,10 @@ const installedLibraries = 'node_modules/.package-lock.json';
 /** The bundle's first line lists what it was built from. */
 type Stamps = readonly (readonly [file: string, stamp: string])[];
 
-/** Null if there is no current bundle and none can be built. The sources then run as they are, and report any error. */
+/**
+ * The bundled script of a checkout. Null if there is no current bundle and none can be built. The sources then run as
+ * they are, and report any error.
+ */
 export async function checkoutBundle(root: string, entry: string): Promise<Buffer | null> {
   const file = join(root, checkoutBundleFile);
   const stampOf = (input: string): string => {

@@ -20,7 +20,10 @@ export async function reasonToStopPods(): Promise<string | null> {
   return (await isHostShuttingDown()) ? 'the host is shutting down' : null;
 }
 
-/** Only a service outlasts the start of a shutdown, so other peers leave their pods to systemd. */
+/**
+ * Lets the peer stop its pods at a shutdown. Only a service outlasts the start of a shutdown, so other peers leave
+ * their pods to systemd.
+ */
 export async function takeOverShutdown(log: (line: string) => void): Promise<void> {
   if (!isSystemService()) return;
   await keepSlicesAtShutdown().catch(({ message }: Error) =>
@@ -28,7 +31,7 @@ export async function takeOverShutdown(log: (line: string) => void): Promise<voi
   );
 }
 
-/** Null if graceful shutdown is turned off. */
+/** How long pods get at a shutdown. Null if graceful shutdown is turned off. */
 export function shutdownGrace(settings: Settings): ShutdownGrace | null {
   const totalMs = settings.shutdownGraceMs ?? shutdownLimits.graceMs;
   if (totalMs === 0) return null;

@@ -15,7 +15,10 @@ import { load } from './images.ts';
 import { bindMount } from './mounts.ts';
 
 const target = '/mnt';
-/** Its value is the PeerId. With the owner label, these containers would be listed as parts of pods. */
+/**
+ * Marks a helper container. Its value is the PeerId. With the owner label, these containers would be listed as parts of
+ * pods.
+ */
 export const scratchLabel = 'shoal.dev/scratch';
 
 /** `localName` gives the name by which the engine knows a pod's image. */

@@ -18,7 +18,7 @@ export function writeHostnameFile(dir: string, sandbox: string, hostname: string
   });
 }
 
-/** Empty if Docker provides the file, or the container mounts its own. */
+/** The mount of /etc/hostname. Empty if Docker provides the file, or the container mounts its own. */
 export function hostnameMounts(dir: string, { sandbox, mounts = [], security }: ContainerSpec): ContainerMount[] {
   const source = pathOf(dir, sandbox);
   if (!existsSync(source) || mounts.some((mount) => mount.target === target)) return [];

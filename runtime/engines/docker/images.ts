@@ -55,7 +55,7 @@ export function dockerImages(docker: Dockerode): EngineImages {
   };
 }
 
-/** Empty if the engine doesn't have the image. */
+/** The id of an image. Empty if the engine doesn't have the image. */
 export const imageId = async (docker: Dockerode, image: string): Promise<string> =>
   (await inspect(docker, image))?.Id ?? '';
 

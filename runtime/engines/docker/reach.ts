@@ -21,7 +21,7 @@ function isRootless(info: EngineInfo): boolean {
   return info.SecurityOptions?.includes('name=rootless') === true;
 }
 
-/** Null if the engine doesn't answer. */
+/** What the engine shares with this machine. Null if the engine doesn't answer. */
 export async function inspectReach(docker: Dockerode): Promise<EngineReach | null> {
   const info = await (docker.info() as Promise<EngineInfo>).catch(() => null);
   if (info === null) return null;

@@ -20,7 +20,7 @@ export interface Exporter {
 /** The cluster's log is on the same disk. */
 const freeBytesMin = 2 ** 28;
 
-/** Null if there is no room or the engine can't export the image. */
+/** Exports an image to a file in the folder. Null if there is no room or the engine can't export the image. */
 export async function setAside(engine: Exporter, image: StoredImage, folder: string): Promise<Archive | null> {
   const path = join(folder, hexOfDigest(image.id));
   const signal = AbortSignal.timeout(limits.imagePullTimeoutMs);

@@ -13,7 +13,10 @@ type Read = (controller: string, file: string) => Promise<string>;
 /** `cpuacct.stat` counts in ticks of 10 ms. */
 const tickNs = 10_000_000;
 
-/** Null if the process has gone, or this peer can't see the container's cgroup. */
+/**
+ * A container's figures, read from its cgroup. Null if the process has gone, or this peer can't see the container's
+ * cgroup.
+ */
 export async function cgroupStats(
   pid: number,
   id: string,

@@ -64,7 +64,10 @@ export function readRecords(dir: string): PodRecord[] {
   return names.filter((name) => name.endsWith('.json')).flatMap((name) => read<PodRecord>(join(dir, name)) ?? []);
 }
 
-/** Null if the file, or the process that it describes, doesn't exist. Other errors must not pass for that. */
+/**
+ * The result of a file access. Null if the file, or the process that it describes, doesn't exist. Other errors must not
+ * pass for that.
+ */
 export function unlessMissing<T>(access: () => T): T | null {
   try {
     return access();

@@ -7,7 +7,9 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const schemes = ['http:', 'https:', 'socks5:', 'socks5h:'];
 
-/** Null for a direct connection. Throws if the address needs the proxy and its URL is invalid. */
+/**
+ * The proxy for an address. Null for a direct connection. Throws if the address needs the proxy and its URL is invalid.
+ */
 export function proxyFor(address: OutboundAddress, env: Environment, variable = 'HTTPS_PROXY'): URL | null {
   const proxy = env[variable] || env[variable.toLowerCase()];
   if (!proxy) return null;

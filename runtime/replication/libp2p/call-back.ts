@@ -45,7 +45,9 @@ export async function answerCallBack(stream: Stream, connection: Connection): Pr
   await stream.close({ signal });
 }
 
-/** Null if the member doesn't answer, as one of an older release doesn't. */
+/**
+ * Asks a member to connect back to this machine. Null if the member doesn't answer, as one of an older release doesn't.
+ */
 export async function requestCallBack(connection: Connection, port: number): Promise<CallBackReply | null> {
   const request: CallBackRequest = { port, dialled: remoteHost(connection) };
   const reply = await exchange(connection, callBackProtocol, request, limits.dialTimeoutMs);

@@ -23,7 +23,10 @@ export interface Baseline {
 
 const { hashBlockBytes } = volumeEngineLimits;
 
-/** Null if there was no comparison, or if its hashes or its mark are gone. */
+/**
+ * What the last comparison lets a resync start from. Null if there was no comparison, or if its hashes or its mark are
+ * gone.
+ */
 export async function baselineFor(
   paths: VolumePaths,
   { ranges, ifUnreadable }: ResyncCall,

@@ -56,7 +56,7 @@ interface Held {
 const { voteBlockBytes, commandTimeoutMs } = volumeEngineLimits;
 const zeros = Buffer.alloc(voteBlockBytes);
 
-/** This node's copy comes first. */
+/** Lets the copies vote on a block. This node's copy comes first. */
 export async function voteOnBlock(
   voters: readonly Voter[],
   subject: Block,

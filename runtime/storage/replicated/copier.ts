@@ -129,7 +129,7 @@ async function copyPiece(monitor: Monitor, { start, length }: Range, source: obj
   await Promise.all(ends.map((end) => monitor.execute('blockdev-del', { 'node-name': `${end}-piece` })));
 }
 
-/** Also those that an earlier peer has left. */
+/** Removes a volume's copiers, including those that an earlier peer has left. */
 export async function removeCopiers({ run }: VolumePaths): Promise<void> {
   const names = namesIn(run).flatMap((name) => /^(copier-\w+)\.json$/.exec(name)?.[1] ?? []);
   await Promise.all(names.map((name) => removeDaemon(join(run, name))));

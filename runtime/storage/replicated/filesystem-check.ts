@@ -116,7 +116,7 @@ export async function showLostFiles({ mount, data }: AttachmentPaths, id: string
   await patientTool('sh', '-c', script, join(mount, 'lost+found'), join(data, `lost+found-${safeName(id)}`));
 }
 
-/** Only looks. The image must be cleanly unmounted, or mounted read-only. */
+/** Checks a file system without changing it. The image must be cleanly unmounted, or mounted read-only. */
 export const damageOf = (image: string): Promise<string | null> => e2fsck(image, '-n');
 
 /** Resolves to e2fsck's complaint, or null if it has left the file system sound. Its output can be of any length. */

@@ -53,7 +53,7 @@ export type FrontMode = Pick<Front, 'writeThrough' | 'readsLocally'>;
 
 export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');
 
-/** It stays after the daemon has died. */
+/** The record of a volume's front daemon, which stays after the daemon has died. */
 export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | null =>
   readRecord<Front>(frontDaemon(paths));
 

@@ -64,7 +64,7 @@ export function namesIn(directory: string): string[] {
   }
 }
 
-/** Also safe in QEMU's options. */
+/** Returns a name that is safe in a path and in QEMU's options, or throws. */
 export function safeName(name: string): string {
   if (!/^\w[\w-]*$/.test(name))
     throw new Error(`${JSON.stringify(name)} can't name a replicated volume or a part of one`);

@@ -385,8 +385,9 @@ async function cancelSnapshot(monitor: Monitor): Promise<void> {
 }
 
 /**
- * Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for writing. Such an export
- * cancels a snapshot that isn't lasting. A table's bitmap is read every few minutes, so it is exported as a frozen copy.
+ * Exports a mark's bitmap. Only an NBD client can read a bitmap, and QEMU exports one that is still recording only for
+ * writing. Such an export cancels a snapshot that isn't lasting. A table's bitmap is read every few minutes, so it is
+ * exported as a frozen copy.
  */
 export function exportMark(paths: VolumePaths, mark: string): Promise<{ remote: Remote; bitmap: string }> {
   const bitmap = isTableBitmap(mark) ? frozenTableBitmap : mark;

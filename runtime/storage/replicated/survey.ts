@@ -72,7 +72,7 @@ export async function hashCopy(paths: VolumePaths, work: Work, options: HashOpti
   }
 }
 
-/** Those of `among`, or of all blocks, that were ever written. Sorted. */
+/** The blocks of `among`, or of all, that were ever written. Sorted. */
 export async function allocatedBlocks(
   store: Store,
   among: HashOptions['blocks'],

@@ -48,14 +48,14 @@ export const allOf = ({ sizeBytes }: Pick<TableHeader, 'sizeBytes'>): Span => ({
   end: Math.ceil(sizeBytes / hashBlockBytes),
 });
 
-/** Null if the file is missing, damaged or of another format. */
+/** Reads the header of a table of hashes. Null if the file is missing, damaged or of another format. */
 export function readHeader(path: string): TableHeader | null {
   if (!existsSync(path)) return null;
   const [format, checksum, text = ''] = readBytes(path, 0, headerBytes).toString().split('\n');
   return format === magic && checksum === String(crc32(text)) ? (JSON.parse(text) as TableHeader) : null;
 }
 
-/** Also gives the file its size, in whole sectors for the sake of NBD. */
+/** Writes the header, and gives the file its size, in whole sectors for the sake of NBD. */
 export function writeHeader(path: string, header: TableHeader): void {
   const text = JSON.stringify(header);
   const bytes = Buffer.from(`${magic}\n${crc32(text)}\n${text}\n`);

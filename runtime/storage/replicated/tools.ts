@@ -58,7 +58,10 @@ export const tool = (program: string, ...args: string[]): Promise<string> =>
 export const patientTool = (program: string, ...args: string[]): Promise<string> =>
   toolWithin(timerMsMax, program, ...args);
 
-/** Also makes their parents. Some versions of `mkdir -m` would change the mode of a directory that exists. */
+/**
+ * A command that makes directories and their parents. Some versions of `mkdir -m` would change the mode of a directory
+ * that exists.
+ */
 export const mkdirCommand = (mode: number, ...paths: string[]): [string, ...string[]] => [
   'sh',
   '-c',

@@ -2,7 +2,10 @@
 
 import { runChecked } from './programs.ts';
 
-/** Only GNU's cp can be trusted with holes and extended attributes. It is preferred to tar, because it can clone files. */
+/**
+ * Tests for GNU's cp, the only one that can be trusted with holes and extended attributes. It is preferred to tar,
+ * because it can clone files.
+ */
 export const hasGnuCp = "cp --version 2>&1 | grep -q 'GNU coreutils'";
 export const pack = 'tar --format=posix --sparse --xattrs --numeric-owner --warning=no-file-ignored -c';
 export const unpack = "tar --xattrs --xattrs-include='*' --numeric-owner --warning=no-timestamp -xp";

@@ -4,7 +4,10 @@ import { readFileSync } from 'node:fs';
 import type { ForeignSource } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { unescapePath } from '../volumes/mounts.ts';
 
-/** It goes by the mount table, so that an empty mount point never passes for the volume. */
+/**
+ * Finds a foreign volume's path on this host. It goes by the mount table, so that an empty mount point never passes for
+ * the volume.
+ */
 export function foreignPath(source: ForeignSource, table = readFileSync('/proc/self/mounts', 'utf8')): string {
   if ('hostPath' in source) return source.hostPath;
   const points = table.split('\n').map((line) => unescapePath(line.split(' ')[1] ?? ''));

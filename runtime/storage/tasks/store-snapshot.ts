@@ -128,7 +128,7 @@ interface Job {
 export const jobOf = async (monitor: Monitor): Promise<Job | undefined> =>
   (await monitor.execute<Job[]>('query-jobs')).find(({ id }) => id === name);
 
-/** Also removes what a session that was killed has left. */
+/** Removes a store's snapshot, and what a session that was killed has left. */
 export async function clearSnapshot(monitor: Monitor): Promise<void> {
   // First, so that a reader gets errors and never newer data.
   await monitor.execute('block-export-del', { id: name, mode: 'hard' }).catch(() => {});

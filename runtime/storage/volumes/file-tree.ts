@@ -16,7 +16,10 @@ export interface Pinned {
 /** Linux's O_PATH, which Node doesn't export. It opens any kind of file without reading it. */
 const pathOnly = 0o10000000;
 
-/** Only Linux can pin a file. Elsewhere `use` gets the plain path. */
+/**
+ * Pins a file while `use` runs, so that its path can't be swapped. Only Linux can pin a file. Elsewhere `use` gets the
+ * plain path.
+ */
 export async function withPinned<T>(path: string | Buffer, use: (file: Pinned) => Promise<T>): Promise<T> {
   noteProgress();
   if (process.platform !== 'linux') return use({ path: path.toString(), stats: await lstat(path) });

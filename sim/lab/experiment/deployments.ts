@@ -27,7 +27,7 @@ export interface ReplicaGroup {
 const otherWorkloads = ['Pod', 'ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'];
 const podSpecPath = ['spec', 'template', 'spec'];
 
-/** Null for an object that makes no pods. */
+/** The group of replicas that a manifest describes. Null for an object that makes no pods. */
 export function readDeployment(manifest: Manifest, section: Section, rank: Ranker = rankerOf([])): ReplicaGroup | null {
   const { kind } = manifest.object;
   const unsupported = (what: string, ...path: string[]): Error =>

@@ -56,7 +56,7 @@ const quietly: LogFiles = {
   note: () => undefined,
 };
 
-/** Null if the file is no log, and so should be a study itself. */
+/** Writes a study for a job log. Null if the file is no log, and so should be a study itself. */
 export function writeLogStudy(file: string, flags: LogFlags): LogStudy | null {
   const format = formatOf(file, flags);
   if (format === null) return null;

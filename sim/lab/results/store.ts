@@ -42,7 +42,7 @@ const runResult = z.object({
   details: z.partialRecord(z.enum(detailTables), z.array(z.custom<Cell[]>(Array.isArray))).optional(),
 });
 
-/** Null for anything else, such as a torn file or another line of a pod's log. */
+/** Reads a run's result from a line. Null for anything else, such as a torn file or another line of a pod's log. */
 export function parseResult(line: string): RunResult | null {
   try {
     return runResult.parse(JSON.parse(line.slice(line.indexOf('{'))));

@@ -46,7 +46,7 @@ function slice(
   return new Uint8Array(view.buffer, view.byteOffset + (offset ?? 0), length ?? view.byteLength - (offset ?? 0));
 }
 
-/** Null if there is no such file. */
+/** The status of a file. Null if there is no such file. */
 export function statusOf(path: string, followsLink: boolean): FileStatus | null {
   return kindInImage(path) === null ? simulatedStatusOf(path, followsLink) : imageStatus(path);
 }

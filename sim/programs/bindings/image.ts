@@ -43,7 +43,7 @@ export function isMounted(path: string): boolean {
   return mountTargets.some((target) => isWithin(path, target) && (!isInImage || isWithin(target, imageRoot)));
 }
 
-/** Null if the path is the simulator's business. */
+/** What a path is in the image. Null if the path is the simulator's business. */
 export function kindInImage(path: string): 'file' | 'folder' | null {
   if (copied.has(path) || isMounted(path)) return null;
   if (moduleFiles.has(path)) return 'file';
@@ -63,7 +63,7 @@ export function readImageFile(path: string): Buffer {
   }
 }
 
-/** It leaves out whatever differs between two checkouts. */
+/** The status of a file of the image. It leaves out whatever differs between two checkouts. */
 export function imageStatus(path: string, size?: number): FileStatus {
   const inode = hashText(path.slice(setup.imageRoot.length));
   if (size === undefined && kindInImage(path) === 'folder') return [constants.S_IFDIR | 0o755, 4096, inode, 1, 0];

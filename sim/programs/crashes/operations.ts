@@ -49,7 +49,7 @@ export class Recording {
   }
 }
 
-/** Undefined unless a program has changed a file by this operation. */
+/** The change that an operation has made. Undefined unless a program has changed a file by this operation. */
 export const changeOf = (operation: Operation | undefined): FileChange | undefined =>
   operation !== undefined && 'change' in operation ? operation.change : undefined;
 

@@ -28,7 +28,10 @@ const idleFlags =
   /^--(max[-_]\w+[-_]space[-_]size|enable-source-maps|no-warnings|disable-warning|trace-|.*(strip|transform)-types)/;
 const typeScriptLoaders = /^(tsx|ts-node)(\/|$)/;
 
-/** Null if the command is a script of its own, for a shell or for `node -e`. */
+/**
+ * The program that a container's command names. Null if the command is a script of its own, for a shell or for `node
+ * -e`.
+ */
 export function commandOf({ command, args, env }: Pick<ContainerSpec, 'command' | 'args' | 'env'>): Command | null {
   const found = command.length > 0 ? parseCommand([...command, ...args]) : parseArguments(args);
   const options = env.findLast(({ name }) => name === 'NODE_OPTIONS')?.value.match(/\S+/g) ?? [];

@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { messageOf } from '../../../sdk/environment.ts';
 import { BadInput } from '../../world/artefact.ts';
 
-/** Undefined unless coverage is wanted. */
+/** A path for a new file of coverage. Undefined unless coverage is wanted. */
 export function newCoverageFile(): string | undefined {
   const folder = process.env['NODE_V8_COVERAGE'];
   if (!folder) return undefined;

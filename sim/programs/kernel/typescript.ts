@@ -42,7 +42,7 @@ const typeScriptVersionMax = 6;
 const rememberedFilesMax = 5_000;
 const byProgram = new Map<string, CompilerCalls | undefined>();
 
-/** Undefined if the types are left to Node.js. */
+/** How to compile a TypeScript program. Undefined if the types are left to Node.js. */
 export function compilerCallsFor(program: string, imageRoot: string): CompilerCalls | undefined {
   if (!/\.([cm]?ts|tsx)$/.test(program)) return undefined;
   if (!byProgram.has(program)) {

@@ -15,7 +15,7 @@ import { witnessLabel } from '../../../cluster/objects/records/nodes/witness.ts'
 
 const roleLabel = 'node-role.kubernetes.io/';
 
-/** Undefined for nodes that someone wrote by hand. */
+/** The platform that the nodes come from. Undefined for nodes that someone wrote by hand. */
 export function platformOf(nodes: readonly Node[]): Platform | undefined {
   if (nodes.some(({ metadata }) => metadata.annotations?.[peerIdAnnotation] !== undefined)) return 'shoal';
   const isFromCluster = ({ metadata, spec = {}, status }: Node): boolean =>

@@ -5,7 +5,7 @@ import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-cl
 import type { Member, Model } from './model.ts';
 import { canReach, volumesOf } from './volumes.ts';
 
-/** Null if the pod is not fenced. One that a volume ties to its node never is. */
+/** The length of a pod's fencing lease. Null if the pod is not fenced. One that a volume ties to its node never is. */
 export function leaseOf({ snapshot, placer: { view } }: Model, { pod, app }: Member): number | null {
   if (snapshot.platform !== 'shoal') return null;
   const volumes = volumesOf(pod, view.storage).map(({ volume }) => volume);

@@ -75,7 +75,7 @@ function diagnosisText({ isCause, at, pod, text }: Diagnosis): string {
   return pod === undefined ? `Cause: ${text}` : `Cause, in ${pod} at ${at?.toFixed(3)} s: ${text}`;
 }
 
-/** Such as ", 2 uncaught exceptions". */
+/** A clause that counts exceptions, such as ", 2 uncaught exceptions". */
 export const exceptionsClause = (count = 0): string => (count === 0 ? '' : `, ${plural(count, 'uncaught exception')}`);
 
 export function effectsList(

@@ -26,7 +26,7 @@ const openLegend = 'OPEN: it must be hit in some run, which is judged only after
 /** In the terminal, a longer place keeps its end. */
 const placeCharactersMax = 32;
 
-/** Empty if the report of a single run says it all. */
+/** The table of properties. Empty if the report of a single run says it all. */
 export function propertyLines(table: PropertyTable, exampleOf: ExampleOf = seedOf): string[] {
   if (!isWorthShowing(table)) return [];
   const rows = table.properties.map((property) => {
@@ -73,7 +73,7 @@ export function propertiesJunit(
   return junitSuite(suite, [...cases, ...more], [...propertyLines(table, exampleOf), ...remarks].join('\n'));
 }
 
-/** Such as "2 properties were never hit". */
+/** A clause that counts missed properties, such as "2 properties were never hit". */
 export function missedClause({ properties }: PropertyTable): string | undefined {
   const { length } = properties.filter(({ verdict }) => verdict === 'missed');
   if (length === 0) return undefined;

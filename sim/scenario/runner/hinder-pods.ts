@@ -78,7 +78,7 @@ export function degradeDisks(cluster: AnyCluster, matches: PodSet, by: Degradati
   return cluster.pods.degradeDisks({ matches, isFull: disk === 'full', syncMs: diskLatency, failedSyncs });
 }
 
-/** It also affects the pods that come to match later. */
+/** Degrades the matching pods, including those that come to match later. */
 export function degradePrograms(cluster: AnyCluster, matches: (pod: Pod) => boolean, by: Degradation): () => void {
   const entry = { matches, slowdown: by.slowdown ?? 1, errors: by.errors ?? 0 };
   cluster.degraded.add(entry);

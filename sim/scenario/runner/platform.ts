@@ -11,7 +11,10 @@ import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects } from './select.ts';
 import { repairsByDefault } from '../../../cluster/state/applications/repair.ts';
 
-/** It is no target for faults. As with kubeadm, a DaemonSet that tolerates it runs there. */
+/**
+ * The node that stands for a managed control plane. It is no target for faults. As with kubeadm, a DaemonSet that
+ * tolerates it runs there.
+ */
 export const controlPlane: ScenarioNode = {
   name: 'managed-control-plane',
   group: '',

@@ -10,7 +10,7 @@ import { selectObjects } from './select.ts';
 
 export type PodFault = 'kill' | 'crash';
 
-/** Only those that are on a node. */
+/** The pods that a target names and that are on a node. */
 export function podsNamedBy(cluster: AnyCluster, target: string): Pod[] {
   const query = parsePodTarget(withoutAmount(target));
   if (query === null) return [];

@@ -100,7 +100,10 @@ export function rerunOf(scenario: Scenario, { seed, signal, always = {}, finally
 export const hasFailed = ({ passed, symptoms }: ScenarioResult, isStrict = false): boolean =>
   !passed || (isStrict && symptoms.length > 0);
 
-/** Only a run with programs is repeated, because nothing else can bring in chance. */
+/**
+ * Runs a scenario, and repeats a failure. Only a run with programs is repeated, because nothing else can bring in
+ * chance.
+ */
 export function runTwiceIfFailing(scenario: Scenario, options: PlayOptions, isStrict = false): Promise<ScenarioResult> {
   const { seed, signal } = options;
   const { linux } = scenario;

@@ -16,7 +16,7 @@ export interface ObjectQuery extends Kind {
   readonly selector?: string | undefined;
 }
 
-/** Null if the cluster doesn't serve the kind. */
+/** The objects that a query selects. Null if the cluster doesn't serve the kind. */
 export function selectObjects<T extends KubeObject>(state: State, query: ObjectQuery): T[] | null {
   const { apiVersion, kind, namespace, name, selector = '' } = query;
   const resource = registryOf(state).byKind(apiVersion, kind);

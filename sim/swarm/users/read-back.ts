@@ -27,7 +27,7 @@ import { insist, post, remove } from './project.ts';
 import type { GroupedTask } from '../../../cluster/objects/records/backups/volume-task.ts';
 
 const oracle = 'data-reads-back';
-/** Those of `keeper` and `archivist`, whose pods write blocks. */
+/** The namespaces of `keeper` and `archivist`, whose pods write blocks. */
 export const blockNamespaces: readonly string[] = ['replicated', 'archived'];
 
 export interface Restore {

@@ -6,11 +6,14 @@ const sdkFile = `${sdkFolder}/sdk.jsonl`;
 /** Some published scripts use the second name. */
 export const sdkFiles: readonly string[] = [sdkFile, `${sdkFolder}/sdk.json`];
 
-/** It names a program that asks for some seconds without faults. Only simulated Linux containers have it. */
+/** This variable names a program that asks for some seconds without faults. Only simulated Linux containers have it. */
 export const stopFaultsVariable = 'ANTITHESIS_STOP_FAULTS';
 export const stopFaultsPath = `${sdkFolder}/stop-faults`;
 
-/** They replace a container's own values, which would send its assertions elsewhere. */
+/**
+ * The variables of the Antithesis SDK. They replace a container's own values, which would send its assertions
+ * elsewhere.
+ */
 export const sdkVariables: Readonly<Record<string, string>> = {
   ANTITHESIS_OUTPUT_DIR: sdkFolder,
   ANTITHESIS_SDK_LOCAL_OUTPUT: sdkFile,

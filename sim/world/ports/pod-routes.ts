@@ -18,7 +18,10 @@ type Way = Pick<PodPath, 'way' | 'relay' | 'mtu'>;
 
 const plain: Way = { way: 'direct', relay: null, mtu: null };
 
-/** Null if a node on the way drops the packet, as it does while the plans disagree. A trial probe takes the way on trial. */
+/**
+ * The way of a packet from one node's pods to another's. Null if a node on the way drops the packet, as it does while
+ * the plans disagree. A trial probe takes the way on trial.
+ */
 export function podRoute(
   planOf: (node: string) => NetworkPlan | null,
   from: string,

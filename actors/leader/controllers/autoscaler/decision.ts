@@ -31,7 +31,7 @@ export const ableToScale = (reason: string, message: string): Condition => ({
   message,
 });
 
-/** Also adds the recommendation to the history. */
+/** Decides how many replicas the workload should have, and adds the recommendation to the history. */
 export function decide(
   workload: Workload,
   readings: readonly Reading[],

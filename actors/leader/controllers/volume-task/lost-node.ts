@@ -26,7 +26,10 @@ import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { warningOf } from '../steps.ts';
 import { serversIn } from '../../../../cluster/state/nodes/servers.ts';
 
-/** Null while the node is ready. Once it has been away for long enough, the result of `then`; until then, a wait. */
+/**
+ * Acts on the loss of a task's node. Null while the node is ready. Once it has been away for long enough, the result of
+ * `then`; until then, a wait.
+ */
 export function ifLost(
   state: State,
   name: string | undefined,
@@ -43,7 +46,7 @@ export function ifLost(
   return leftMs > 0 && leftMs <= 2 * waitMs ? { steps: [], requeueAfterMs: leftMs } : then();
 }
 
-/** Its node can't confirm that it has stopped. */
+/** Deletes a pod at once, because its lost node can't confirm that it has stopped. */
 export const forceDeletion = (pod: Pod, { nowWallMs }: ReconcileContext): Op[] => {
   const op = deletion(resources.pods, pod, { nowWallMs, graceSeconds: 0 });
   return op === null ? [] : [op];

@@ -48,7 +48,7 @@ import { annotated } from './binding.ts';
 const peerAnnotation = 'shoal.dev/peer-id',
   nodeUidAnnotation = 'shoal.dev/node-uid';
 
-/** Its keys are those of PersistentVolumes, which need not exist any more. */
+/** The controller of VolumeAttachments. Its keys are those of PersistentVolumes, which need not exist any more. */
 export function createAttachmentController(services: Pick<PeerServices, 'liveness'>): ControllerDefinition {
   function hasLeft({ metadata }: VolumeAttachment): boolean {
     const peer = metadata.annotations?.[peerAnnotation];

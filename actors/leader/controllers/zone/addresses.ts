@@ -55,7 +55,10 @@ export function chooseAddresses(
   return [...new Set(chosen ?? listed)].slice(0, countMax).sort();
 }
 
-/** Unlike the last A record, the last AAAA record may go: visitors then use IPv4. `ipv4` are that family's entrances. */
+/**
+ * The addresses for the AAAA records. Unlike the last A record, the last AAAA record may go: visitors then use IPv4.
+ * `ipv4` are that family's entrances.
+ */
 export function chooseIpv6Addresses(
   { listed, entrances: ipv4, results }: Evidence,
   all: readonly Ipv6Entrance[],

@@ -32,7 +32,7 @@ export const questionsAbout = (host: string, { zone }: ZoneSettings): readonly D
   ...[sample(host), ...neighbours(host, zone)].flatMap((name) => types.map((type) => `${type} ${name}` as const)),
 ];
 
-/** Null if a question went unanswered. `ours` are the cluster's addresses. */
+/** What the zone's answers say about a host. Null if a question went unanswered. `ours` are the cluster's addresses. */
 export function readingOf(
   host: string,
   settings: ZoneSettings,

@@ -7,7 +7,7 @@ import { failure } from '../../../../cluster/protocol/status.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { AccessCheck, Callers } from './route.ts';
 
-/** Only the group counts. No role opens these routes, not even `cluster-admin`. */
+/** Admits the cluster's administrators. Only the group counts. No role opens these routes, not even `cluster-admin`. */
 export const administrators: Callers = administratorsOr('Administrators', () => false);
 
 /** Permits administrators, and every caller that `permits` accepts. */

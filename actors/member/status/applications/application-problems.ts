@@ -56,7 +56,7 @@ const serviceKinds = new Set(['apps/Deployment', 'apps/StatefulSet', 'apps/Daemo
 export const applicationProblems = (...given: Parameters<typeof scanApplications>): Problem[] =>
   finish(scanApplications(...given));
 
-/** It may be paused at each `yield`, while the state moves on. */
+/** Finds the applications' problems. It may be paused at each `yield`, while the state moves on. */
 export function* scanApplications(
   state: State,
   nowMs: number,

@@ -6,7 +6,7 @@ import { listAt } from '../../../../cluster/objects/fields.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 
-/** Empty if the status gives no cause. */
+/** Why the pod is not ready. Empty if the status gives no cause. */
 export function podCause(pod: Pod): string {
   if (hidesNodeLoss(pod)) return 'Node is not ready';
   const { status } = pod;

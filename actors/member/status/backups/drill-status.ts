@@ -19,7 +19,10 @@ import type { Problem } from '../../../peer/status.ts';
 
 export type Drills = Omit<DrillRecord, keyof KubeObject>;
 
-/** Null if there is nothing to drill. Results for an earlier repository say nothing about the present one. */
+/**
+ * The drills of the present repository. Null if there is nothing to drill. Results for an earlier repository say
+ * nothing about the present one.
+ */
 export function drillsOf(state: State): Drills | null {
   const repository = get<BackupRecord>(state, backupRecordKey(null))?.schedule?.repository;
   if (!repository || !supports(state, 'drills')) return null;

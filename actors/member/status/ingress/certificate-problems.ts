@@ -119,7 +119,7 @@ function usersCertificates(state: State, listed: Set<string>, nowWallMs: number)
   return found;
 }
 
-/** Those that expire first come first, and those that were never issued last. */
+/** The certificates' problems. Those that expire first come first, and those that were never issued last. */
 export function certificateProblems(certificates: readonly CertificateStatus[]): readonly Problem[] {
   const expiry = ({ expiresAt }: CertificateStatus): number => (expiresAt === null ? 2 ** 50 : Date.parse(expiresAt));
   return certificates

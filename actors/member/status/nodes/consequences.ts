@@ -64,7 +64,7 @@ export function withCauses(status: PeerStatus, state: State): PeerStatus {
   return { ...status, problems };
 }
 
-/** Those of which every ailing copy is on one of these nodes, and merely away or catching up. */
+/** The volumes of which every ailing copy is on one of these nodes, and merely away or catching up. */
 export function affectedVolumes(state: State, nodes: ReadonlySet<string>): Causes {
   const causes = new Map<string, string>();
   for (const volume of volumeSummaries(state)) {

@@ -4,7 +4,10 @@ import type { Pod } from '../../types.ts';
 import { parseTime } from '../../values/time.ts';
 import { shoalKey } from '../../keys.ts';
 
-/** It holds the time at which the request ends, so a drain that is abandoned leaves no extra pod behind. */
+/**
+ * Asks for an extra pod during a drain. It holds the time at which the request ends, so a drain that is abandoned
+ * leaves no extra pod behind.
+ */
 export const surgeAnnotation = shoalKey('surge-until');
 
 /** A time that is further ahead is ignored. */

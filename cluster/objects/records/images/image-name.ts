@@ -14,7 +14,7 @@ export interface ImageName {
 /** The limit of Docker and of registries. */
 const repositoryLengthMax = 255;
 
-/** Null if `text` is not an image's name. */
+/** Splits an image's name into its parts. Null if `text` is not an image's name. */
 export function parseImageName(text: string): ImageName | null {
   if (!isImageReference(text)) return null;
   const [name = '', digest = null] = text.split('@');

@@ -39,7 +39,10 @@ export interface MissingImage {
 
 export const spareImages = recordResource('spareimages');
 
-/** Null for a pod that gets no spares: one that nothing replaces on another node, or a Job's, which can wait. */
+/**
+ * The key of the record of spare images for a pod's owner. Null for a pod that gets no spares: one that nothing
+ * replaces on another node, or a Job's, which can wait.
+ */
 export function sparesKeyOf(pod: Pod): ObjectKey | null {
   const owner = controllerOf(pod);
   if (owner === null || ['DaemonSet', 'Job', 'Node'].includes(owner.kind)) return null;

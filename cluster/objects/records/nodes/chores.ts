@@ -81,7 +81,7 @@ export function patchingWarning(chore: ChoreRecord): string | null {
 
 export const cordonedByAnnotation = shoalKey('cordoned-by');
 export const loweredByAnnotation = shoalKey('lowered-by');
-/** Also the key of the taint on nodes that await their turn. The taint's value is the chore's name. */
+/** Marks a node in a reboot, and is the key of the taint on those that await their turn, with the chore's name as its value. */
 export const rebootAnnotation = shoalKey('reboot');
 
 export const cordonOwnerOf = (node: Node): string | undefined => node.metadata.annotations?.[cordonedByAnnotation];

@@ -31,7 +31,10 @@ export interface LeaseTerms {
   readonly isOptional?: true;
 }
 
-/** Not the pod's own namespace, whose users could then forge a lease, and whose quota could refuse one. */
+/**
+ * The namespace of fencing leases. It is not the pod's own, whose users could then forge a lease, and whose quota could
+ * refuse one.
+ */
 export const fenceLeaseNamespace = 'kube-node-lease';
 const fenceLeaseName = (podUid: string): string => `fence-${podUid}`;
 export const fenceLeaseKey = (podUid: string): ObjectKey =>
@@ -42,14 +45,17 @@ export const isFenceLeaseKey = (key: string): boolean => key.startsWith(fenceLea
 export const leasedVolumesOf = ({ metadata }: KubeObject): readonly string[] =>
   metadata.namespace === fenceLeaseNamespace ? (metadata.annotations?.[fencedVolumesAnnotation]?.split(',') ?? []) : [];
 
-/** Null if the text is not a valid lease length. */
+/** Reads the length of a lease. Null if the text is not a valid lease length. */
 export function parseLeaseSeconds(text: string | undefined): number | null {
   if (text === undefined || !/^\d+$/.test(text)) return null;
   const seconds = Number(text);
   return seconds >= fencingLimits.leaseSecondsMin && seconds <= fencingLimits.leaseSecondsMax ? seconds : null;
 }
 
-/** Null if the pod has no annotation. A replicated volume may fence it all the same: see `leaseTermsOf`. */
+/**
+ * The length of the lease that a pod asks for. Null if the pod has no annotation. A replicated volume may fence it all
+ * the same: see `leaseTermsOf`.
+ */
 export const leaseSecondsOf = (pod: Pod): number | null =>
   parseLeaseSeconds(pod.metadata.annotations?.[fenceAnnotation]);
 

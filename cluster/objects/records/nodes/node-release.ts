@@ -12,7 +12,7 @@ export function releaseInfo(gitVersion: string, { version, maxLevel }: ReportedR
   return { kubeProxyVersion: `${gitVersion}.${version}.level${maxLevel}` };
 }
 
-/** Null for a Node that no peer has registered. */
+/** The release that a node reports. Null for a Node that no peer has registered. */
 export function releaseOfNode(node: Node | null): ReportedRelease | null {
   const text = node?.status?.nodeInfo?.['kubeProxyVersion'] ?? '';
   if (text.endsWith('+shoal')) return firstRelease;

@@ -25,7 +25,10 @@ export const isHostsName = (name: string): boolean => /^[\w.-]{1,253}$/.test(nam
 
 /** Further ports, separated by commas. A TCP readiness probe of the first container passes if any of them is open. */
 export const readyPortsAnnotation = shoalKey('ready-ports');
-/** They are tried one after the other, and a file may publish a range of thousands. */
+/**
+ * How many of a pod's ports are checked for readiness. They are tried one after the other, and a file may publish a
+ * range of thousands.
+ */
 export const readyPortsMax = 15;
 export const readyPortsOf = ({ metadata }: Pod): number[] =>
   (metadata.annotations?.[readyPortsAnnotation]?.split(',', readyPortsMax) ?? [])

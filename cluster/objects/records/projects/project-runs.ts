@@ -29,6 +29,9 @@ export const projectRunsKey = (namespace: string): ObjectKey => objectKey(projec
 export const isOfProject = ({ metadata }: KubeObject): boolean =>
   metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal-deploy';
 
-/** Undefined unless `shoal deploy` made the object for a service. The pods of `shoal compose run` have none. */
+/**
+ * The compose service that an object belongs to. Undefined unless `shoal deploy` made the object for a service. The
+ * pods of `shoal compose run` have none.
+ */
 export const composeServiceOf = (object: KubeObject): string | undefined =>
   isOfProject(object) ? object.metadata.labels?.['app.kubernetes.io/name'] : undefined;

@@ -8,7 +8,7 @@ import { previewOf } from '../previews.ts';
 /** With `/NAMESPACE`, `PUT` protects a project and `DELETE` ends that. */
 export const protectionPath = '/shoal/v1/protection';
 
-/** Its value is a `Protector`. */
+/** Marks a Namespace as protected. Its value is a `Protector`. */
 export const protectedAnnotation = shoalKey('protected');
 /** With "true", an administrator's mark on a preview, as release 0.10.0 wrote it. */
 export const keepPreviewAnnotation = shoalKey('keep-preview');
@@ -18,7 +18,10 @@ export const choicesRecordName = 'shoal-deploy.choices';
 /** Who has protected the project. The holder of a grant can't end an administrator's protection. */
 export type Protector = 'administrator' | 'holder';
 
-/** Null if the project isn't protected. `choices` is the parsed record, which is all that release 0.10.0 wrote. */
+/**
+ * Who has protected a project. Null if the project isn't protected. `choices` is the parsed record, which is all that
+ * release 0.10.0 wrote.
+ */
 export function protectorOf(namespace: KubeObject | null, choices?: unknown): Protector | null {
   const { [protectedAnnotation]: mark, [keepPreviewAnnotation]: kept } = namespace?.metadata.annotations ?? {};
   if (mark === 'administrator' || (kept === 'true' && previewOf(namespace) !== null)) return 'administrator';

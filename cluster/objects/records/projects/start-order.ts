@@ -5,7 +5,7 @@ import { shoalKey } from '../../keys.ts';
 /** The workloads that must be available or complete first, as `KIND/NAME,…` in the same namespace. */
 export const needsAnnotation = shoalKey('start-after-ready');
 
-/** Likewise those that only have to have started. */
+/** The workloads that only have to have started, in the same form. */
 export const followsAnnotation = shoalKey('start-after');
 
 /** With "true", a Job that fills new volumes with an image's files. It is deleted when it has completed. */

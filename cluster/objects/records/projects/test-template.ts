@@ -27,7 +27,10 @@ export const publishedPortsMax = 100;
 export const publishedPortsOf = ({ metadata }: Pod): number[] =>
   metadata.annotations?.[publishedPortsAnnotation]?.split(',').map(Number) ?? [];
 
-/** Such as `shop-db`, to which Compose adds the replica's number. Absent if the service has a `container_name`. */
+/**
+ * The start of a container's name, such as `shop-db`, to which Compose adds the replica's number. Absent if the service
+ * has a `container_name`.
+ */
 export const containerStemAnnotation = shoalKey('test-container-stem');
 
 /** The aliases, separated by commas, that the service shares with one that has the Services of those names. */

@@ -140,7 +140,10 @@ export const staleHolders = (record: VolumeRecord): readonly Copy[] =>
 
 export const mustSave = ({ toSave }: Copy): boolean => toSave?.isDone === false;
 
-/** Its resync relies on the doubt for blocks beyond its list, and reports nothing if it is interrupted. So the doubt must stay. */
+/**
+ * Whether a learner may get blocks in doubt that its full list doesn't name. Its resync relies on the doubt for blocks
+ * beyond its list, and reports nothing if it is interrupted. So the doubt must stay.
+ */
 export const mayGetUnlisted = ({ role, session, doubted }: Copy): boolean =>
   role === 'learner' && session !== null && !doubted?.isDismissed && (doubted?.blocks.length ?? 0) >= savedBlocksMax;
 

@@ -24,7 +24,7 @@ export interface VolumeUse {
 export const useText = ({ usedBytes, availableBytes, inodesUsed, inodesFree }: VolumeUse): string =>
   [usedBytes, availableBytes, ...(inodesUsed === undefined ? [] : [inodesUsed, inodesFree])].join(' ');
 
-/** Null if the volume hasn't been measured. */
+/** How full the volume was at its last measurement. Null if the volume hasn't been measured. */
 export function recordedUse({ metadata }: PersistentVolume): VolumeUse | null {
   const text = metadata.annotations?.[useAnnotation] ?? '';
   if (!/^\d{1,16} \d{1,16}( \d{1,16} \d{1,16})?$/.test(text)) return null;

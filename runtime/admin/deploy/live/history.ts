@@ -61,7 +61,7 @@ export async function namespaceFor(client: Client, project: string): Promise<str
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }
 
-/** Undefined unless the project is a restored copy. */
+/** The project that this one was restored from. Undefined unless the project is a restored copy. */
 export async function readOriginal(client: Client, namespace: string): Promise<Original | undefined> {
   const { original } = await ownHistory(client, namespace, await client.get(historyRecordIn(namespace)));
   return original;

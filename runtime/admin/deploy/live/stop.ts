@@ -62,7 +62,7 @@ export async function startWorkload(client: Client, deployment: Deployment, hasN
 export const stoppedReplicasOf = ({ metadata: { annotations } }: KubeObject): string | undefined =>
   annotations?.[stoppedReplicasAnnotation] ?? annotations?.[shoalKey('suspended')];
 
-/** Their replicas then run again. */
+/** Deletes a workload's finished pods, so that their replicas run again. */
 export async function deleteFinishedPods(client: Client, workload: Manifest | KubeObject): Promise<void> {
   const { items } = await client.list<Pod>(podKind, { namespace: workload.metadata.namespace });
   for (const pod of podsOf(workload, items)) if (pod.status?.phase === 'Succeeded') await client.delete(pod);

@@ -94,7 +94,7 @@ export async function tryPlan(
 const storageClassKind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };
 export const nodeKind = { apiVersion: 'v1', kind: 'Node' };
 
-/** Null for a user whose rights end at the project's namespace. */
+/** Lists a kind in all namespaces. Null for a user whose rights end at the project's namespace. */
 export const listIfAllowed = <T extends KubeObject>(client: Client, kind: Kind): Promise<T[] | null> =>
   client.list<T>(kind).then(
     ({ items }) => items,

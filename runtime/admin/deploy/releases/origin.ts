@@ -17,7 +17,10 @@ const userCharsMax = 200;
 export const shortUserName = (user: string | undefined): string | undefined =>
   user?.replace(`system:serviceaccount:${grantsNamespace}:`, '').slice(0, userCharsMax).toWellFormed();
 
-/** It ends in `-dirty` if tracked files have changed since. Undefined without Git or a checkout. */
+/**
+ * The commit of the checkout. It ends in `-dirty` if tracked files have changed since. Undefined without Git or a
+ * checkout.
+ */
 export async function commitIn(directory: string): Promise<string | undefined> {
   const command = ['git', '-C', directory, 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
   const result = await succeed(command, { timeoutMs: gitMsMax }).catch(() => null);

@@ -105,7 +105,10 @@ function encode(all: Releases): { releases: string; units: string } {
   return { releases: list, units: canonicalText(byHash) };
 }
 
-/** Null if the record is missing or damaged. The history then supplies the last two releases. */
+/**
+ * Reads a project's releases from their record. Null if the record is missing or damaged. The history then supplies the
+ * last two releases.
+ */
 export function decodeReleases(record: KubeObject | null): Releases | null {
   const list = releaseListIn(record);
   if (list === null) return null;

@@ -46,7 +46,10 @@ export interface FailureFacts {
 
 export type Decision = { readonly undo: 'services' | 'data' } | { readonly undo: 'nothing'; readonly reason: string };
 
-/** Even for `data`, the caller must still check the restore point, and that neither release serves. */
+/**
+ * Decides what to undo after a failed deployment. Even for `data`, the caller must still check the restore point, and
+ * that neither release serves.
+ */
 export function decide(facts: FailureFacts): Decision {
   const { policy, reached, started, starting, earlier, clusterFault, verdict, kind } = facts;
   const stop = (reason: string): Decision => ({ undo: 'nothing', reason });

@@ -318,7 +318,7 @@ function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Tas
 
 const expectationOf = (unit: Unit): Expectation => ({ restarts: unit.expectsRestarts, serves: isPublic(unit) });
 
-/** Only before a service mounts a claim for the first time. */
+/** Whether a claim must be filled from the image, which happens only before a service mounts it for the first time. */
 export function needsSeed({ seed, workload }: Unit, installed: readonly KubeObject[]): boolean {
   const mounted = claimsIn(findIn(installed, workload)).map(({ claim }) => claim);
   const isKnown = (name: string): boolean =>

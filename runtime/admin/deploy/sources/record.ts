@@ -35,13 +35,13 @@ export async function checkoutOf(compose: Compose, project: Project, flags: Comp
 export const serviceNamed = ({ project }: Checkout, label: string): [string, ComposeService] | undefined =>
   Object.entries(project.services).find(([name]) => objectName(name) === label);
 
-/** Those of a file's settings that concern the unit. */
+/** The settings of a file that concern the unit. */
 export function settingsOfUnit(checkout: Checkout, unit: Unit, settings: readonly Setting[]): Setting[] {
   const labels = [unit.name, ...guestsOf(unit.workload)];
   return settingsFor(settings, labels, JSON.stringify(labels.map((label) => serviceNamed(checkout, label)?.[1])));
 }
 
-/** It is the same in every deployer's folder. */
+/** A hash of a service's definition, which is the same in every deployer's folder. */
 export const digestOf = ({ directory }: Checkout, service: ComposeService): string =>
   hashOf(canonicalText(service).replaceAll(JSON.stringify(directory).slice(1, -1), ''));
 

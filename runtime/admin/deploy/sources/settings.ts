@@ -28,7 +28,7 @@ const pairLists = ['environment', 'labels', 'args', 'annotations', 'sysctls'];
 /** A later file replaces these lists, and adds to any other. */
 const wholeLists = ['command', 'entrypoint', 'test'];
 
-/** Undefined if there is no such file, or it can't be read. */
+/** The settings in a compose file. Undefined if there is no such file, or it can't be read. */
 export function settingsIn(file: string): Setting[] | undefined {
   try {
     const stats = statSync(file);

@@ -31,7 +31,10 @@ export const claimName = ({ volumes }: Project, volume: string): string =>
 export const volumesOf = ({ volumes = [] }: ComposeService): string[] =>
   volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []));
 
-/** Null for an external volume. A claim that exists keeps its class, and never shrinks. */
+/**
+ * The claim for a volume of the project. Null for an external volume. A claim that exists keeps its class, and never
+ * shrinks.
+ */
 export function claimOf(
   project: Project,
   volume: string,

@@ -40,7 +40,9 @@ export interface KnownConfig extends ImageConfig {
 
 export const notesAnnotation = 'shoal.dev/compose';
 
-/** Undefined while a workload's pods are as release 0.4.0 made them. */
+/**
+ * The notes that a deployment has left on a workload. Undefined while a workload's pods are as release 0.4.0 made them.
+ */
 export function notesOf(workload: unknown): Notes | undefined {
   const text = (at(workload, 'metadata.annotations') as Record<string, string> | undefined)?.[notesAnnotation];
   try {
@@ -106,7 +108,7 @@ export function dataMountsOf(workload: unknown): DataMount[] {
   });
 }
 
-/** Also those that it names only to stay on the node of a service that mounts them. */
+/** The claims that a workload names, including those that only keep it on the node of a service that mounts them. */
 export const claimsNamedBy = (workload: unknown): string[] =>
   listAt(workload, volumesPath).flatMap((each) => textAt(each, 'persistentVolumeClaim.claimName') || []);
 

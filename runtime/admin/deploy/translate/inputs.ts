@@ -34,7 +34,7 @@ type Secret = KubeObject | Manifest;
 
 export const inputsKey = 'inputs.json';
 
-/** None for a service that uses no variables. */
+/** The Secrets that record a service's variables. None for a service that uses no variables. */
 export function inputsSecretsOf(context: ServiceContext): Manifest[] {
   const { usage } = context.surroundings;
   const own = usage?.services.get(context.name);
@@ -67,7 +67,10 @@ export function withInputsNamed(unit: Unit): Unit {
 
 const noInputs: Inputs = { environment: {}, files: {}, values: {}, fromFiles: [] };
 
-/** Undefined if they aren't known, as for a release of 0.9.0 or earlier. `service` is the value of the label. */
+/**
+ * The recorded inputs of a service. Undefined if they aren't known, as for a release of 0.9.0 or earlier. `service` is
+ * the value of the label.
+ */
 export function inputsOf(units: readonly Unit[], service: string, objects: readonly Secret[]): Inputs | undefined {
   const own = units.filter(({ workload }) => containerNamed(workload, service) !== undefined);
   if (own[0]?.inputs === undefined) return undefined;

@@ -16,7 +16,9 @@ export interface NfsExport {
 /** The API wants a size, which limits nothing on an export. */
 export const nfsSize = '1Gi';
 
-/** Null unless the options are those of an export, and nothing else. */
+/**
+ * The NFS export that a volume's `driver_opts` name. Null unless the options are those of an export, and nothing else.
+ */
 export function nfsExportOf({ driver_opts: given = {} }: Volume): NfsExport | null {
   const { type, o = '', device = '', ...others } = given;
   const all = String(o)

@@ -21,7 +21,7 @@ export const machinePath = /^\/(|etc|tmp|home|var|(dev|proc|sys|run|boot|lib|usr
 const sharedPath =
   /^\/(root|mnt|media|opt|srv|Users|(home|Users)\/[^/]+|(etc|s?bin|lib\d+|var\/(cache|spool|mail))(\/.*)?)$/;
 
-/** It holds more than one application's data, so it becomes a volume only if the user says so. */
+/** Whether a folder holds more than one application's data. It then becomes a volume only if the user says so. */
 export const isSystemFolder = (path: string, project: string): boolean =>
   !(isBelow(path, project) && project !== sep) &&
   (path === project || isBelow(project, path) || machinePath.test(path) || sharedPath.test(path));

@@ -212,6 +212,9 @@ export function unnamedMountsOf(service: ComposeService, ofImage: readonly strin
     .filter(({ target }) => !scratchOf(service).includes(target));
 }
 
-/** Empty without the file, since a workload doesn't say which of its mounts the file names. */
+/**
+ * The targets of a service's anonymous volumes. Empty without the file, since a workload doesn't say which of its
+ * mounts the file names.
+ */
 export const unnamedTargetsOf = (service: ComposeService | undefined, workload: unknown): string[] =>
   service === undefined ? [] : unnamedMountsOf(service, notesOf(workload)?.config?.volumes).map(({ target }) => target);

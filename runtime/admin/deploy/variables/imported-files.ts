@@ -47,7 +47,7 @@ export const withStraysTied = (imports: readonly ImportedFile[], stored: Values)
     names: [...new Set([...file.names, ...Object.keys(valuesFor(file, imports, stored))])].sort(),
   }));
 
-/** Those of `values` that belong in this file. A variable that came from no file belongs in `.env`. */
+/** The entries of `values` that belong in this file. A variable that came from no file belongs in `.env`. */
 export function valuesFor(file: ImportedFile, imports: readonly ImportedFile[], values: Values): Values {
   const belongs = (name: string): boolean =>
     file.names.includes(name) || (file.path === '.env' && !imports.some(({ names }) => names.includes(name)));

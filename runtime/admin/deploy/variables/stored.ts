@@ -47,7 +47,7 @@ export function storedIn(installed: readonly KubeObject[]): Values | null {
   return Object.fromEntries(entries.filter(([name, value]) => whyNotStorable(name, value) === null));
 }
 
-/** Null removes a variable. `client` must hold the project's lock. */
+/** Changes the stored variables, where null removes one. `client` must hold the project's lock. */
 export async function changeStored(
   client: Client,
   namespace: string,

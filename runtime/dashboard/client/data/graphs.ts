@@ -57,7 +57,7 @@ export function fitted(history: UsageHistory): UsageHistory {
 export const seriesIn = ({ points }: UsageHistory): string[] =>
   [...new Set(points.flatMap(({ series }) => Object.keys(series)))].sort();
 
-/** Those that have any value. */
+/** The graphs that have any value. */
 export function graphsOf({ points, fromMs, toMs, stepMs }: UsageHistory, name: string): Graph[] {
   const byTime = new Map(points.map((point) => [point.atMs, point]));
   function valuesOf(measure: Measure): Values {

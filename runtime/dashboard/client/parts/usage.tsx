@@ -8,7 +8,7 @@ import { usePoll } from '../data/poll.ts';
 import { sharesOf } from '../data/shares.ts';
 import type { Share, Sized } from '../data/shares.ts';
 
-/** Null while it loads, or if the user may not read metrics. */
+/** Polls the resource usage. Null while it loads, or if the user may not read metrics. */
 export function useUsage(query: Record<string, string> = {}): UsageView | null {
   return usePoll(dashboardPath('usage', query), getJson<UsageView>).data;
 }

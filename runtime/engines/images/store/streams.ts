@@ -65,7 +65,10 @@ export function compressionOf(head: Buffer): Compression {
   return head.toString('hex', 0, 3) === '1f8b08' ? 'gzip' : startsZstd(head) ? 'zstd' : 'none';
 }
 
-/** Only the time spent waiting for the sender counts, not the time that the reader takes. */
+/**
+ * Passes a stream on, and fails it when the sender falls silent. Only the time spent waiting for the sender counts, not
+ * the time that the reader takes.
+ */
 export async function* unlessSilent(stream: Readable, silenceMs: number): AsyncGenerator<Buffer> {
   const watch = (): NodeJS.Timeout =>
     setTimeout(() => stream.destroy(new Error(`no data came for ${silenceMs / 1000} s`)), silenceMs);

@@ -50,7 +50,7 @@ export async function indexTar(file: FileHandle): Promise<TarFile> {
 /** Paths only name entries. They never reach the file system. */
 const normalize = (path: string): string => posix.resolve('/', path);
 
-/** Unlike a read stream, it leaves the file open when its reader gives up. */
+/** Reads a range of a file. Unlike a read stream, it leaves the file open when its reader gives up. */
 export async function* readRange(file: FileHandle, start: number, length: number): AsyncGenerator<Buffer> {
   for (let done = 0; done < length;) {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(Math.min(chunkSize, length - done)), {

@@ -58,7 +58,7 @@ async function hasListedVersion({ file, handle }: PinnedFile): Promise<boolean> 
   return isSameFile && now.ctimeNs === file.changedAtNs && Number(now.size) === file.bytes;
 }
 
-/** Unlike `Promise.all`, it leaves nothing running when it rejects. */
+/** Acts on all items at once. Unlike `Promise.all`, it leaves nothing running when it rejects. */
 export async function forAll<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
   for (const result of await Promise.allSettled(items.map(act))) if (result.status === 'rejected') throw result.reason;
 }

@@ -121,7 +121,7 @@ export function makespanMsOf(tasks: readonly Pick<Task, 'outcome' | 'endedMs' | 
   return lastMs > firstMs ? lastMs - firstMs : undefined;
 }
 
-/** Only for runs whose failures can make nodes slow. */
+/** The metrics of slowness, for runs whose failures can make nodes slow. */
 export function slownessMetrics(tasks: readonly TaskRecord[]): Measurement['metrics'] {
   if (tasks.length === 0) return {};
   return {

@@ -11,7 +11,7 @@ import { sacctCommand } from './sacct.ts';
 import { expandHostlist } from './slurm-cells.ts';
 import { sum } from '../../../../cluster/sum.ts';
 
-/** Null unless the log lists as many nodes as the job had. */
+/** The hosts that a job ran on. Null unless the log lists as many nodes as the job had. */
 export function hostsOf({ hostlist = '', pods }: LoggedJob): string[] | null {
   const hosts = expandHostlist(hostlist);
   return hosts?.length === pods ? hosts : null;

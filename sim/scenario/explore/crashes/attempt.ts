@@ -8,7 +8,7 @@ import type { Remains, CrashTrial } from '../../runner/crashes/trial.ts';
 /** Ends a run in the middle. */
 export class OutOfTime extends Error {}
 
-/** Only a full trial makes a finding, so that it replays. */
+/** Tries one crash state. Only a full trial makes a finding, so that it replays. */
 export async function attempt(
   course: Course,
   remains: Remains,

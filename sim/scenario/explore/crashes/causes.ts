@@ -53,7 +53,7 @@ const probesMax = 5;
 /** The start of the window gets more, since the finding names that operation. */
 const openingProbesMax = 12;
 
-/** It takes at most `triesMax` restarts. */
+/** Narrows a finding down to its cause. It takes at most `triesMax` restarts. */
 export async function findCause(trials: Trials, found: Tried, triesMax: number): Promise<Cause> {
   const { course } = trials;
   const countMax = trials.count + triesMax;

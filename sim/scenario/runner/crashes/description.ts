@@ -27,7 +27,7 @@ const lossPhrases: Readonly<Record<Exclude<LossKind, 'nothing'>, (file: string) 
 const linesBeforeMax = 50;
 const damagedFilesMax = 20;
 
-/** Such as "a kill after the rename of /a to /b, in step 2". */
+/** Describes a crash, such as "a kill after the rename of /a to /b, in step 2". */
 export function crashText(course: Course, state: Crash): string {
   const { loses, earlier } = state;
   const after = `after ${operationText(state)}`;
@@ -62,7 +62,7 @@ export function operationText(state: Moment): string {
   return `the sync of ${pathOf(operations, call.index, call.volume, inodeOf(call)) ?? 'a folder or an older file'}`;
 }
 
-/** Its times count from the crash. */
+/** One crash state's outcome, as a scenario's result. Its times count from the crash. */
 export function resultOf(course: Course, remains: Remains, trial: CrashTrial): ScenarioResult {
   const { crash: state, atMs } = remains;
   const { damage } = trial;

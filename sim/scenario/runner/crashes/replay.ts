@@ -43,8 +43,8 @@ const testLane = 'the test';
 const courses = new WeakMap<Scenario, Course>();
 
 /**
- * It has no inode numbers, and counts operations from the start of the phase. Otherwise any new file in a bind mount,
- * such as the finding itself, would shift them.
+ * A crash state in the form that is saved. It has no inode numbers, and counts operations from the start of the phase.
+ * Otherwise any new file in a bind mount, such as the finding itself, would shift them.
  */
 export function savedStateOf(course: Course, state: Crash): SavedState {
   const again = state.earlier && savedCrashOf(course, state);

@@ -21,7 +21,7 @@ export interface Failure {
 export const startsAtBoot = ({ pod, role }: PlannedPod): boolean =>
   role === 'service' && isMarked(pod, mayExitAnnotation) && !isMarked(pod, finishOnSuccessAnnotation);
 
-/** Undefined if its policy leaves it down. */
+/** How long a failed container waits for its restart. Undefined if its policy leaves it down. */
 export function restartPauseMs(
   { pod, workload }: PlannedPod,
   { container, isInit }: PlannedContainer,

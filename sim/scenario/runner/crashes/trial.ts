@@ -182,7 +182,10 @@ function doneJobsAt({ jobsDoneAt }: Course, state: Crash): Set<PlannedPod> {
   return new Set(jobsDoneAt.keys().filter((job) => (jobsDoneAt.get(job) as number) <= firstOf(state).count));
 }
 
-/** It changes the volumes of `remains`. With `mayBeBrief`, it leaves out a costly watch. */
+/**
+ * Restarts the project on a crash state and judges it, which changes the volumes of `remains`. With `mayBeBrief`, it
+ * leaves out a costly watch.
+ */
 export function tryState(
   course: Course,
   remains: Remains,

@@ -18,7 +18,10 @@ type Keeps = (change: FileChange) => boolean;
 /** Runs the seed with these changes kept. Resolves to what then goes wrong, if anything does. */
 export type Rerun = (keeps: Keeps) => Promise<string | undefined>;
 
-/** Undefined if nothing was lost before the failure. Both searches bisect, so a million changes take about 25 runs. */
+/**
+ * Finds which lost changes have caused a failure. Undefined if nothing was lost before the failure. Both searches
+ * bisect, so a million changes take about 25 runs.
+ */
 export async function diagnose(
   { losses, strikes, originMs }: Evidence,
   failedAtMs: number,

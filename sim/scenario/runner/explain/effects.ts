@@ -66,7 +66,7 @@ function strikeBehind({ atMs, node, cause, changes }: TimedLoss, strikes: readon
   return cut ?? onNode.findLast(({ fault }) => !isOfPods(fault)) ?? earlier.at(-1);
 }
 
-/** Such as "The power cut undid …". */
+/** Describes a lost change, such as "The power cut undid …". */
 export function lossSentence(loss: TimedLoss, index: number, strikes: readonly Strike[]): string {
   const lost = loss.changes[index] as TimedLoss['changes'][number];
   if (loss.cause === 'failed sync') return `The failed sync ${lossPhrase(lost, loss.cause, loss.atMs)}`;

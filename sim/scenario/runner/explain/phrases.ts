@@ -10,7 +10,7 @@ export function lengthOfTime(ms: number): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${Number((ms / 1000).toFixed(1))} s`;
 }
 
-/** Such as "the rename of /a to /b". */
+/** Names a change to a file, such as "the rename of /a to /b". */
 export function nameOfChange({ kind, path, to, offset = 0, bytes = 0 }: FileChange): string {
   switch (kind) {
     case 'create':
@@ -28,7 +28,10 @@ export function nameOfChange({ kind, path, to, offset = 0, bytes = 0 }: FileChan
 
 export const changesData = ({ kind }: FileChange): boolean => kind === 'write' || kind === 'truncate';
 
-/** Such as "undid the creation of /a, 4 ms after it was made. Its folder had not been synced since." */
+/**
+ * Says what became of a change, such as "undid the creation of /a, 4 ms after it was made. Its folder had not been
+ * synced since."
+ */
 export function lossPhrase({ change, fate }: LostChange, cause: DiskLoss['cause'], atMs: number): string {
   const what = `${nameOfChange(change)}, ${lengthOfTime(atMs - change.atMs)} after it was made.`;
   if (cause === 'failed sync') return `dropped ${what} A later sync stores only the pages that are written again.`;

@@ -39,7 +39,10 @@ export type Rerun = (options: RerunOptions) => Promise<ScenarioResult>;
 /** The first view shows at least this much before the failure. */
 const leadUs = 1_000_000;
 
-/** Only a failure that repeats can be tested. Without the run's own evidence, gathering it takes one more run. */
+/**
+ * Adds a diagnosis to a failed run. Only a failure that repeats can be tested. Without the run's own evidence,
+ * gathering it takes one more run.
+ */
 export async function withDiagnosis(result: ScenarioResult, rerun: Rerun, known?: Evidence): Promise<ScenarioResult> {
   if (result.repeats !== true) return result;
   try {

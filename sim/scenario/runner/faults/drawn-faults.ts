@@ -4,7 +4,7 @@ import { canAim, faultRule } from '../../faults.ts';
 import type { ScenarioInput, WrittenFault } from '../../schema.ts';
 import type { ScenarioResult } from '../result.ts';
 
-/** It runs the same, event for event. */
+/** The scenario with its drawn faults written out. It runs the same, event for event. */
 export function withDrawnFaults(given: ScenarioInput, { chaos: drawn }: ScenarioResult): ScenarioInput {
   if (drawn === undefined) return given;
   const { chaos: _, faults = [], ...rest } = given;

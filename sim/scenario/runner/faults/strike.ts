@@ -41,7 +41,7 @@ interface Lasting {
 
 export const titleOf = ({ metadata }: Pod): string => `pod ${displayName(metadata)}`;
 
-/** Such pods recover by themselves. */
+/** Whether a fault kills or crashes pods at one instant. Such pods recover by themselves. */
 export const hitsPodsAtOnce = <Given extends Fault>(fault: Given): fault is Given & { readonly action: PodFault } =>
   (fault.action === 'kill' || fault.action === 'crash') && !fault.inPlace && fault.targets.some(isPodTarget);
 

@@ -84,7 +84,7 @@ async function find(name: string, rule: ImageRule | undefined, baseDir: string):
   return () => imageAtPath(path, name);
 }
 
-/** Otherwise such a scenario would pass without running its code. */
+/** Refuses a scenario that needs --run-images without it, since it would pass without running its code. */
 export function requireFlagIfNeeded(scenario: Scenario): void {
   const { linux, images, recorded, testTemplate, suite, crashStates, locate } = scenario;
   if (linux !== undefined) return;

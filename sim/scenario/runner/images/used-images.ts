@@ -5,7 +5,10 @@ import type { Manifest } from '../../manifests.ts';
 import { templateOf } from '../../surroundings/objects.ts';
 import { imagesIn, sourceRuleOf } from '../../image-names.ts';
 
-/** Also those that a rule names with a tag, such as the images that an operator will use. */
+/**
+ * The images of a scenario's pods, and those that a rule names with a tag, such as the images that an operator will
+ * use.
+ */
 export function usedImages(scenario: Scenario): string[] {
   const inPods = imagesIn(allManifests(scenario));
   const inRules = scenario.images.map(({ match }) => match).filter((match) => /^[^*]+:[^*/]+$/.test(match));

@@ -56,7 +56,7 @@ export function judgeLines(expectation: LineExpectation, { lines, printers }: Ru
   });
 }
 
-/** It never fails a run, because it is judged over all runs. */
+/** Records whether a `sometimesPrints` line appeared. It never fails a run, because it is judged over all runs. */
 export function observeSometimesPrints(
   expectation: LineExpectation,
   { lines }: RunOutput,

@@ -120,7 +120,7 @@ export function excerptOf(
   return { output: { pods: [...pods].sort(), lines: kept, linesLeftOut: lines.length - kept.length, faultsAt } };
 }
 
-/** They say which tests failed. */
+/** The suite's last lines, which say which tests failed. */
 export const lastLinesOfSuite = (lines: readonly OutputLine[], service: string | undefined): OutputLine[] =>
   service === undefined
     ? []

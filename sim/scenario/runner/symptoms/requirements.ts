@@ -92,7 +92,7 @@ function strategyOf(workload: Workload): string {
 const isHeldBySpreading = ({ status }: Pod): boolean =>
   blamesSpreading(conditionOf(status?.conditions, 'PodScheduled')?.message ?? '');
 
-/** Its owner accepts that a rollout takes it down. */
+/** Whether a workload has the strategy Recreate. Its owner accepts that a rollout takes it down. */
 export const isRecreated = ({ spec }: Workload): boolean =>
   (spec as { strategy?: { type?: string } }).strategy?.type === 'Recreate';
 

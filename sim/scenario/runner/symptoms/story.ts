@@ -43,7 +43,7 @@ export function createNotes(nowMs: () => number): Note {
   };
 }
 
-/** These happenings and all that led to them, oldest first. */
+/** Returns these happenings and all that led to them, oldest first. */
 export function ancestry(ends: readonly Happening[]): Happening[] {
   const all = new Set(ends);
   for (const { causes } of all) for (const cause of causes) all.add(cause);

@@ -190,7 +190,7 @@ function servicesOf(pods: readonly Pod[], testerUids: readonly string[], spared:
   });
 }
 
-/** Unlike its name, a pod's labels stay the same when the project changes. */
+/** A fault's target for a pod's service. Unlike its name, a pod's labels stay the same when the project changes. */
 export function serviceTargetOf({ metadata: { namespace, labels = {} } }: Pod): string {
   const terms = [serviceLabel, replicaLabel].flatMap((key) => (key in labels ? `${key}=${labels[key]}` : []));
   return `pod ${namespace}/${terms.join()}`;

@@ -23,7 +23,7 @@ import {
 } from '../facts/objects.ts';
 import type { View } from '../facts/view.ts';
 
-/** Only pods of this namespace ask for devices and host ports in the 7000s, or have terms that select its pods. */
+/** The only namespace whose pods ask for devices and host ports in the 7000s, or have terms that select its pods. */
 export const placementNamespace = 'placement';
 export const deviceResource = 'nvidia.com/gpu';
 /** The `custom` scheduling policy rejects nodes with this label. */

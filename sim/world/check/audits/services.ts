@@ -148,7 +148,10 @@ export const ingressOf = ({ status }: Service): readonly string[] =>
 export const hasOtherBalancer = (service: Service): boolean =>
   ingressOf(service).some((ip) => isInRange(ip, '192.0.2.0/24'));
 
-/** Its address should come from the load balancer range. Those that users ask for outside it are in 198.51.100.0/24. */
+/**
+ * Whether a Service's address should come from the load balancer range. Those that users ask for outside it are in
+ * 198.51.100.0/24.
+ */
 export function usesRange(view: View, { spec }: Service): boolean {
   const { loadBalancerRange, loadBalancer } =
     view.get<ConfigMap>(resources.configMaps, 'kube-system', 'shoal-network')?.data ?? {};

@@ -7,7 +7,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 
-/** Their uids. */
+/** The uids of the lost nodes' pods that are meant to stay. */
 export function toleratingPods(state: State, lost: readonly string[]): ReadonlySet<string> {
   const pods = lost
     .flatMap((node) => podsOnNode(state, node))

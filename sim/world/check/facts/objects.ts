@@ -49,7 +49,7 @@ export const conditionOf = (
   type: string,
 ): Condition | undefined => object.status?.conditions?.find((each) => each.type === type);
 
-/** It is being deleted, or its namespace is. */
+/** Whether the object or its namespace is being deleted. */
 export function isLeaving(view: View, object: KubeObject): boolean {
   const home = view.get(resources.namespaces, '', object.metadata.namespace ?? 'default');
   return isDeleting(object) || home === null || isDeleting(home);
@@ -139,7 +139,7 @@ export function isInRange(ip: string, cidr: string): boolean {
   return Math.floor(addressOf(ip) / size) === Math.floor(addressOf(base) / size);
 }
 
-/** These pods only keep a volume mounted for a task. */
+/** Whether a pod only keeps a volume mounted for a task. */
 export const isHelperPod = (name: string): boolean => /^shoal-(move|restore)-/.test(name);
 
 /** The name of the compose service that `shoal deploy` made the object for. */

@@ -13,7 +13,7 @@ export const blockBytes = 8 * 2 ** 20;
 /** The speed to which a host's `hashMs` refers. */
 export const diskBytesPerSecond = 150e6;
 export const allBlocks: readonly number[] = Array.from({ length: blockCount }, (_, block) => block);
-/** Only the format writes it, so that damage to it stays. */
+/** The block that only the format writes, so that damage to it stays. */
 export const coldBlock = blockCount - 1;
 /** The blocks that programs write. */
 export const dataBlocks: readonly number[] = allBlocks.slice(1, coldBlock);

@@ -28,6 +28,6 @@ function withoutReconnected(record: VolumeRecord, facts: VolumeFacts): VolumeRec
   return { ...record, cutOff: record.cutOff.filter((node) => !isOver(node)) };
 }
 
-/** Only a node that is up keeps its report fresh. */
+/** Whether a node reports that it can't reach the copy. Only a node that is up keeps its report fresh. */
 export const isCutFrom = (record: VolumeRecord, node: string | undefined, copy: Copy, facts: VolumeFacts): boolean =>
   node !== undefined && isSilentTo(record, node, copy) && facts.node(node).presence === 'up';

@@ -16,7 +16,10 @@ import type { VolumeFacts } from './facts.ts';
 import { asRolledBack } from './tables.ts';
 import { withUnreadableVoted } from './unreadable.ts';
 
-/** Its store has restarted since a writer could last run, so its disk may have been rolled back meanwhile. */
+/**
+ * Whether a copy's store has restarted since a writer could last run, so that its disk may have been rolled back
+ * meanwhile.
+ */
 export const isUnverified = (record: VolumeRecord, { inSync, base }: Copy): boolean =>
   inSync && base === null && !record.identical;
 
