@@ -1,11 +1,12 @@
-// Every command, flag, choice and script of the last release is still accepted. After a release, renew the list with
-// `npx node tools/names/main.ts > test/data/released-names.txt`.
+// Every command, flag, choice, script and trial of every release is still accepted. After a release, renew the list
+// with `npx node tools/names/main.ts > test/data/released-names.txt`, and add its new trials to released-trials.txt.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { programOf } from '../../scripts/programs.ts';
+import { formerTrials, mergedTrials } from '../../trials/runner/former.ts';
 
 const namesIn = (text) =>
   text
@@ -16,13 +17,23 @@ const namesIn = (text) =>
       return [command, ...words.flatMap((list) => list.match(/\S+/g) ?? []).map((word) => `${command} ${word}`)];
     });
 
-test('every command, flag, choice and script of the last release still exists', () => {
+test('every command, flag, choice and script that was released still exists', () => {
   const released = namesIn(readFileSync('test/data/released-names.txt', 'utf8'));
   for (const name of ['sim check --seeds=', 'shoal access grant -o=', 'shoal role witness', 'npm run fuzz:api'])
     assert.ok(released.includes(name), `the list lacks ${name}`);
   const current = new Set(namesIn(execFileSync(process.execPath, ['tools/names/main.ts'], { encoding: 'utf8' })));
   assert.equal(
     released.filter((name) => !current.has(name)),
+    [],
+  );
+});
+
+test('every trial that was released still starts under its name', () => {
+  const released = readFileSync('test/data/released-trials.txt', 'utf8').trim().split(/\s+/);
+  assert.ok(released.includes('restore'));
+  const aliases = Object.keys({ ...formerTrials, ...mergedTrials });
+  assert.equal(
+    released.filter((name) => !aliases.includes(name) && !existsSync(`test/trials/${name}.ts`)),
     [],
   );
 });
