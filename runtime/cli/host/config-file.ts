@@ -86,8 +86,10 @@ export function withAbsolutePath({ flags }: Option, arg: string, base: string): 
   return isPath ? resolve(base, arg.replace(/^~(?=\/|$)/, homedir)) : arg;
 }
 
+const repeatableFlags = ['--peer', '--tls-san', '--pause', '--oidc-required-claim', '--oidc-signing-algs'];
+
 export const takesList = (option: Option): boolean =>
-  option.variadic || option.description.includes('repeatable') || takesPairs(option);
+  option.variadic || repeatableFlags.includes(option.long ?? '') || takesPairs(option);
 
 const takesPairs = ({ flags }: Option): boolean => /<list>|=value,/.test(flags);
 

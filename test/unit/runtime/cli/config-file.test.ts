@@ -18,7 +18,7 @@ const flags = () =>
     .option('--fast')
     .option('--api-port <port>', '', port, 6443)
     .option('--api-host <host...>', '', apiHosts)
-    .option('--tls-san <name>', 'repeatable', tlsSans)
+    .option('--tls-san <name>', '', tlsSans)
     .option('--node-labels <key=value,...>', '', nodeLabels)
     .option('--system-reserved <list>', '', systemReserved)
     .option('--eviction-hard <list>', '', evictionHard)
