@@ -7,6 +7,7 @@ import { budgetLimits } from '../limits/budget.ts';
 import { createOp, newborn, resources, updateOp } from '../objects/objects.ts';
 import type { Birth } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
+import { bytesText } from '../objects/values/amounts.ts';
 import { featureLevels } from '../release.ts';
 import { get } from './query.ts';
 import { contentsOf } from './state.ts';
@@ -78,11 +79,9 @@ export function tooSmallToJoin(state: State, budgetBytes: number | null): string
   const capacity = capacityOf(budgetBytes);
   if (capacity >= Math.min(stateBytes(state), stateLimit(state) ?? Infinity)) return null;
   return (
-    `too little memory for a member: the cluster's state takes ${stateSizeText(stateBytes(state))}, ` +
-    `and this machine can hold ${stateSizeText(capacity)}`
+    `too little memory for a member: the cluster's state takes ${bytesText(stateBytes(state))}, ` +
+    `and this machine can hold ${bytesText(capacity)}`
   );
 }
-
-export const stateSizeText = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
 
 const roundedUpToMebibytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20) * 2 ** 20;

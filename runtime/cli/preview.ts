@@ -2,6 +2,7 @@
 
 import { previewsPath } from '../../cluster/objects/records/previews.ts';
 import type { PreviewSummary } from '../../cluster/objects/records/previews.ts';
+import { humanDuration } from '../../cluster/objects/values/time.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
 import { projectClient } from '../admin/deploy/live/client.ts';
 import { computer } from '../client/computer.ts';
@@ -46,8 +47,4 @@ export async function list(flags: ClientFlags & OutputFlag): Promise<void> {
   log(rows.length === 0 ? 'There are no previews.' : table(['NAME', 'HOLDER', 'STATE', 'EXPIRES IN'], rows));
 }
 
-function timeLeft({ leftMs }: PreviewSummary): string {
-  const minutes = Math.max(0, Math.round(leftMs / 60_000));
-  if (minutes < 120) return `${minutes}m`;
-  return minutes < 48 * 60 ? `${Math.round(minutes / 60)}h` : `${Math.round(minutes / 1_440)}d`;
-}
+const timeLeft = ({ leftMs }: PreviewSummary): string => humanDuration(Math.max(0, leftMs));

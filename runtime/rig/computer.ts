@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { release } from 'node:os';
 import { basename, join } from 'node:path';
+import { bytesText } from '../../cluster/objects/values/amounts.ts';
 import { cgroupRoot, hostCgroups } from '../engines/shared/host-cgroups.ts';
 import { readMemoryInfo } from '../host/memory-info.ts';
 import { v1Controllers } from './cgroups.ts';
@@ -144,19 +145,18 @@ interface FreeRoom {
 const imagesDiskBytesMin = (imageBytes: number): number => 2 * imageBytes + gibibyte / 2;
 
 export function roomProblems({ hosts, imageBytes }: ComputerNeeds, free: FreeRoom, folder: string): string[] {
-  const shown = (bytes: number): string => `${(bytes / gibibyte).toFixed(1)} GiB`;
   const diskBytes = imagesDiskBytesMin(imageBytes) + hosts * hostDiskBytesMin + spareDiskBytes;
   const memoryBytes = (hosts * hostMemoryBytesMin) / memoryShare;
   const problems: string[] = [];
   if (free.diskBytes < diskBytes) {
     problems.push(
-      `the hosts and their images need ${shown(diskBytes)} in ${folder}, which has ${shown(free.diskBytes)} free; ` +
+      `the hosts and their images need ${bytesText(diskBytes)} in ${folder}, which has ${bytesText(free.diskBytes)} free; ` +
         'free some, or set SHOAL_RIG_DIR to a folder on a larger disk',
     );
   }
   if (free.memoryBytes < memoryBytes) {
     problems.push(
-      `the hosts need ${shown(memoryBytes)} of memory, and ${shown(free.memoryBytes)} is available; ` +
+      `the hosts need ${bytesText(memoryBytes)} of memory, and ${bytesText(free.memoryBytes)} is available; ` +
         'stop other programs, or use fewer nodes',
     );
   }

@@ -169,7 +169,7 @@ step('Services, Ingresses and claims have their pages', async () => {
 
 step('it shows addresses, certificates, backups and pushed images, healthy and broken', async () => {
   for (const [state, texts] of [
-    ['healthy', ['3 h ago', 'in 61 d', '3 of 3']],
+    ['healthy', ['3.5 h ago', 'in 61 d', '3 of 3']],
     ['broken', ['on no node', 'leads to 192.0.2.9', 'no space left']],
   ]) {
     await answerWithUpkeep(page, state === 'broken');
@@ -196,7 +196,7 @@ step("the front page lists projects first, and each project's page shows the com
   await link('my_blog').click();
   await row(/^blog.test Fails Its page . answers 500/);
   await row(/^static.blog.test Answers/);
-  await row(/^site Healthy 1.1 0 [\d.]+ [KM]iB [\d.]+ [KM]iB 64 MiB \d+ MiB/);
+  await row(/^site Healthy 1.1 0 [\d.]+ [KM]iB [\d.]+ [KM]iB 64 MiB [\d.]+ MiB/);
   const fact = (name, text) => page.locator('.facts > div', { hasText: name }).getByText(text).waitFor();
   await fact('Health', 'blog.test: fails');
   await fact('Backups', 'Complete');
@@ -205,12 +205,12 @@ step("the front page lists projects first, and each project's page shows the com
   await fact('Protection', 'By an administrator, 2 stored variables');
   await fact('Schedules', '1 active');
   await row(/^site-clean None yet – 0 3 29 2 . Europe.Berlin \w/);
-  await row(/^Last finished A rollback leads here .* 2 h ago site: blog:2/);
+  await row(/^Last finished A rollback leads here .* 2(\.\d)? h ago site: blog:2/);
   await sees(page, markup);
   assert.is(await page.locator('main img').count(), 0);
   await addReleases(leader);
   await row(/^3 Failed site failed: .* site: blog:3 May have migrated data: site/);
-  await row(/^2 Current A rollback leads here .* 2 h ago site: blog:2 .* a1b2$/);
+  await row(/^2 Current A rollback leads here .* 2(\.\d)? h ago site: blog:2 .* a1b2$/);
   await row(/^1 Replaced .* site: blog:1 c3d4 .gone./);
   await fact('Release', '3: failed');
   await sees(page, markup);

@@ -4,6 +4,7 @@
 import type { PeerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Family } from '../../../cluster/metrics.ts';
+import { durationText } from '../../../cluster/objects/values/amounts.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import type { Core } from '../../core/core.ts';
 import type { Problem } from '../status/problems.ts';
@@ -69,10 +70,4 @@ export function createClockSkew(core: Core): ClockSkew {
       };
     },
   };
-}
-
-function durationText(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7_170 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
 }

@@ -12,6 +12,7 @@ import { parseQuantity } from '../../objects/quantity.ts';
 import { allowsHost, previewOf } from '../../objects/records/previews.ts';
 import type { Preview } from '../../objects/records/previews.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
+import { bytesText } from '../../objects/values/amounts.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { isDisposable, namespaceNamed, previewNamespaces } from '../../state/projects/previews.ts';
 import { get, list } from '../../state/query.ts';
@@ -21,7 +22,7 @@ import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
 import { isDeleting } from '../../objects/finalizers.ts';
-import { namespaceBytes, stateLimit, stateSizeText } from '../../state/capacity.ts';
+import { namespaceBytes, stateLimit } from '../../state/capacity.ts';
 import { chargeOf } from '../../state/memory/charge.ts';
 
 export function checkPreview(write: Admission): Problem | null {
@@ -80,7 +81,7 @@ function sizeRefusal({ writing: { state, route }, object, old }: Admission): str
   if (added <= 0) return null;
   const { stateBytesMax, stateShare } = previewLimits;
   if (namespaceBytes(state, route.namespace) + added > stateBytesMax)
-    return `its objects may take at most ${stateSizeText(stateBytesMax)}; delete some, such as ConfigMaps or Secrets`;
+    return `its objects may take at most ${bytesText(stateBytesMax)}; delete some, such as ConfigMaps or Secrets`;
   // Other previews must not keep a lost pod from being replaced.
   if (route.resourceName === resources.pods && controllerOf(object) !== null) return null;
   const total = previewNamespaces(state).reduce(
@@ -89,7 +90,7 @@ function sizeRefusal({ writing: { state, route }, object, old }: Admission): str
   );
   const totalMax = (stateLimit(state) ?? Infinity) * stateShare;
   return total > totalMax
-    ? `its objects and those of all other previews may take at most ${stateSizeText(totalMax)}; close one`
+    ? `its objects and those of all other previews may take at most ${bytesText(totalMax)}; close one`
     : null;
 }
 

@@ -8,7 +8,8 @@ import { claimNamesOf, storage } from '../../../cluster/objects/kinds/storage.ts
 import { resources } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
-import { stateBytes, stateSizeText } from '../../../cluster/state/capacity.ts';
+import { bytesText } from '../../../cluster/objects/values/amounts.ts';
+import { stateBytes } from '../../../cluster/state/capacity.ts';
 import { place } from '../../../cluster/state/indexes.ts';
 import type { Making } from '../../../cluster/state/indexes.ts';
 import { everything } from '../../../cluster/state/query.ts';
@@ -48,7 +49,7 @@ export async function readForDrill(
     for (const { key, object } of objects.filter(describesClaims)) place(kept, key, object);
     if (stateBytes(kept) > keptBytesMax)
       throw new Error(
-        `its claims and their workloads take over ${stateSizeText(keptBytesMax)}; restart this member with more memory`,
+        `its claims and their workloads take over ${bytesText(keptBytesMax)}; restart this member with more memory`,
       );
     loaded += slice.objects.size;
     waitingBytes = 0;

@@ -112,7 +112,7 @@ export async function importData(
         const { entries = 0, usedBytes = 0 } = (await target.measure()) ?? {};
         if (entries === 0) return void empty.push(volume);
         const fromNothing = (await place.measure())?.entries === 0 ? `, and ${place.name} is empty` : '';
-        const text = `${target.name} holds ${sizeText(usedBytes)}${fromNothing}. Its files will be replaced.`;
+        const text = `${target.name} holds ${bytesText(usedBytes)}${fromNothing}. Its files will be replaced.`;
         const losses = isProtected ? [text] : [];
         if (!(await confirmLosses({ project: held.name, isProtected, losses }, flags))) await agree(flags, text);
       });
@@ -130,7 +130,7 @@ export async function importData(
           { entries = 0, freeBytes = 0 } = (await target.measure()) ?? {};
         if (usage !== null && usage.usedBytes > freeBytes)
           throw new Error(
-            `${place.name} takes ${sizeText(usage.usedBytes)}, and ${target.name} has ${sizeText(freeBytes)} free` +
+            `${place.name} takes ${bytesText(usage.usedBytes)}, and ${target.name} has ${bytesText(freeBytes)} free` +
               `${entries > 0 ? ' beside its present files' : ''}; ${target.advice?.full}`,
           );
         await pause();
@@ -332,13 +332,13 @@ async function copy(source: Place, target: Place, total: number | undefined, sig
     if (performance.now() - shownMs < everyMs) return;
     shownMs = performance.now();
     progress.step(
-      `${target.name}: ${sizeText(done)}${total !== undefined && total >= done ? ` of ${sizeText(total)}` : ''}`,
+      `${target.name}: ${bytesText(done)}${total !== undefined && total >= done ? ` of ${bytesText(total)}` : ''}`,
     );
   }).catch((error: Error) => {
     if (error instanceof UnfinishedCommit) throw error;
     throw new Error(`${error.message}\nThe files in ${target.name} were not replaced.`);
   });
-  progress.done(`Copied ${source.name} to ${target.name} (${sizeText(bytes)}).`);
+  progress.done(`Copied ${source.name} to ${target.name} (${bytesText(bytes)}).`);
 }
 
 async function agree({ yes }: DataFlags, text: string): Promise<void> {
@@ -350,10 +350,4 @@ async function agree({ yes }: DataFlags, text: string): Promise<void> {
 async function claimNames({ client, namespace }: LiveProject): Promise<Set<string>> {
   const { items } = await client.list(kinds.claim, { namespace });
   return new Set(items.filter(({ metadata }) => !metadata.deletionTimestamp).map(({ metadata }) => metadata.name));
-}
-
-/** Finer than `bytesText`, because a copied folder is often small. */
-function sizeText(bytes: number): string {
-  if (bytes >= 2 ** 30) return bytesText(bytes);
-  return bytes >= 2 ** 20 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : `${Math.ceil(bytes / 2 ** 10)} KiB`;
 }

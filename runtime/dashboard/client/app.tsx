@@ -3,8 +3,9 @@
 import type { FunctionComponent, VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
+import { durationText } from '../../../cluster/objects/values/amounts.ts';
 import type { RequestError } from './data/api.ts';
-import { capitalize, duration, plural } from './data/format.ts';
+import { capitalize, plural } from './data/format.ts';
 import { usePoll } from './data/poll.ts';
 import { useRoute } from './data/route.ts';
 import { loadView } from './data/view.ts';
@@ -97,13 +98,13 @@ function StaleBanner({ ageMs, error }: { ageMs: number; error: RequestError | nu
   return (
     <Banner tone="warn" title="Connection lost">
       <Prose text={capitalize(error?.message ?? 'no answer yet')} />. Retrying.
-      <span aria-live="off"> This is the cluster as it was {ageMs > 0 ? duration(ageMs) : 'a moment'} ago.</span>
+      <span aria-live="off"> This is the cluster as it was {ageMs > 0 ? durationText(ageMs) : 'a moment'} ago.</span>
     </Banner>
   );
 }
 
 function Warnings({ view }: { view: View }): VNode {
-  const age = typeof view.staleMs === 'number' && <span aria-live="off">, from {duration(view.staleMs)} ago</span>;
+  const age = typeof view.staleMs === 'number' && <span aria-live="off">, from {durationText(view.staleMs)} ago</span>;
   return (
     <>
       {!view.quorum && (

@@ -79,7 +79,7 @@ export function writeLogStudy(file: string, flags: LogFlags): LogStudy | null {
       ? '    # joinAttempts: true  # an interrupted run and its rerun become one job\n'
       : '';
   const text = `stopWhenDone: true
-duration: ${durationText(durationFactor * (makespanMs(jobs, cluster) - 1000 * swfOrigin))}  # at most
+duration: ${writtenDuration(durationFactor * (makespanMs(jobs, cluster) - 1000 * swfOrigin))}  # at most
 seeds: 1  # random failures and windows need more
 startup: 0s
 rowsPerRun: {tasks: ${jobs.length}, gangs: 0, events: 0}
@@ -205,7 +205,7 @@ function makespanMs(jobs: readonly LoggedJob[], cluster: Cluster): number {
   return endMs + greatest(jobs, ({ runMs }) => runMs);
 }
 
-function durationText(ms: number): string {
+function writtenDuration(ms: number): string {
   const minutes = Math.ceil(ms / 60_000);
   if (minutes <= 120) return `${minutes}m`;
   return minutes <= 72 * 60 ? `${Math.ceil(minutes / 60)}h` : `${Math.ceil(minutes / 1440)}d`;

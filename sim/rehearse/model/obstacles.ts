@@ -4,6 +4,7 @@ import { fenceAnnotation } from '../../../cluster/objects/records/nodes/fencing.
 import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
 import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
+import { bytesText } from '../../../cluster/objects/values/amounts.ts';
 import type { Obstacle } from '../../../sdk/rehearsal.ts';
 import { shortPath } from '../copy/types.ts';
 import type { App } from './model.ts';
@@ -69,8 +70,7 @@ export function holdFinding(hold: Hold): Finding {
   }
 }
 
-export const memoryText = (bytes: number): string =>
-  bytes >= 2 ** 30 ? `${Number((bytes / 2 ** 30).toFixed(1))} GiB` : `${Math.round(bytes / 2 ** 20)} MiB`;
+export const memoryText = (bytes: number): string => bytesText(bytes);
 
 const survivors = ({ model, failure }: Run): Node[] =>
   model.placer.view.ordered.filter(({ name, ready }) => ready && !failure.nodes.includes(name)).map(({ node }) => node);

@@ -311,7 +311,7 @@ for (const [where, options] of [
     scene.pass(volumeTaskLimits.prepareMsMax + 5_000);
     assert.equal([scene.pod().metadata.uid, isReady(scene.pod()), scene.tools.calls], [uid, true, []]);
     assert.equal(statusOf(scene).transfers.map(transferText), [
-      'The move of default/data-db-0 is copying while the pods run, 512 MiB of 5.0 GiB, about 3 min left.',
+      'The move of default/data-db-0 is copying while the pods run, 512 MiB of 5 GiB, about 3 min left.',
     ]);
     const target = moveTargetClaim(scene.state(), taskOf(scene, 'move'));
     assert.is(writeThroughOf(target, null), 'never');
@@ -455,7 +455,7 @@ test('the status warns of a pause or room near its limit, and advises a move onl
   schedule({ destination: { key: 'a2V5', repository: { ...repository, id: 'f00' }, directory: null } });
   assert.is(warningsAfter({ pausedMs: 9_000, room: { neededBytes: 7e8, spareBytes: 1e9 } }), '');
   assert.is(warningsAfter({ pausedMs: 12_000, volume: 'its-former-volume' }), '');
-  assert.match(warningsAfter({ room: { neededBytes: 9e8, spareBytes: 1e9 } }), /^BackupRoomLow: .*859 MiB.*enlarge/);
+  assert.match(warningsAfter({ room: { neededBytes: 9e8, spareBytes: 1e9 } }), /^BackupRoomLow: .*858 MiB.*enlarge/);
   assert.not.match(warnings(), 'volume move');
   assert.match(
     warningsAfter({ pausedMs: 12_000, room: { neededBytes: 1e6, spareBytes: 1e12 } }),

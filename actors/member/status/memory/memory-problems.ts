@@ -4,8 +4,9 @@ import { splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { budgetLimits } from '../../../../cluster/limits/budget.ts';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import { qualified, subjectOf } from '../../../../cluster/protocol/status.ts';
-import { budgetOfNode, capacityOf, stateBytes, stateLimit, stateSizeText } from '../../../../cluster/state/capacity.ts';
+import { budgetOfNode, capacityOf, stateBytes, stateLimit } from '../../../../cluster/state/capacity.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { UsagePart } from '../../../../cluster/state/memory/usage.ts';
@@ -57,7 +58,7 @@ function serviceProblems(state: State): Problem[] {
   if (leftOut.length === 0) return [];
   const named = leftOut
     .slice(0, budgetLimits.largestNamed)
-    .map((key) => `${nameOfKey(key)} (${stateSizeText(bytes.get(key) ?? 0)})`);
+    .map((key) => `${nameOfKey(key)} (${bytesText(bytes.get(key) ?? 0)})`);
   const more = leftOut.length > named.length ? ` and ${leftOut.length - named.length} more` : '';
   const message =
     `Nodes as small as ${smallest.name} have no memory for the rules of these Services, and don't serve them: ${named.join(', ')}${more}. ` +
@@ -80,7 +81,7 @@ function stateProblems(state: State, members: readonly Member[]): Problem[] {
     .map(({ name, capacity }): Problem => {
       const other = isWitness(state, name) ? 'replace the witness' : 'have it leave and join as a worker';
       const message =
-        `${name} has memory for a state of ${stateSizeText(capacity)}, too little for this one of ${stateSizeText(bytes)} ` +
+        `${name} has memory for a state of ${bytesText(capacity)}, too little for this one of ${bytesText(bytes)} ` +
         `and its growth. Restart it with more memory, delete objects, or ${other}.`;
       return { reason: 'MemberTooSmall', subject: `node/${name}`, message };
     });
@@ -91,7 +92,7 @@ function stateProblems(state: State, members: readonly Member[]): Problem[] {
 function ofSize(state: State, limit: number, smallest: string | undefined): Problem {
   const { bytes, parts } = contentsOf(state).usage;
   const isFull = bytes + limits.objectBytesMax > limit;
-  const size = `${stateSizeText(bytes)} of ${stateSizeText(limit)}`;
+  const size = `${bytesText(bytes)} of ${bytesText(limit)}`;
   const kinds = largest(parts.values(), ({ resource }) => qualified(subjectOf(resource)));
   const namespaces = largest(parts.values(), ({ namespace }) => namespace);
   const sentences = [
@@ -120,7 +121,7 @@ function largestPart(parts: readonly UsagePart[]): string {
   const place =
     group.length > 1 ? ` in ${group.length} namespaces` : part.namespace && ` in namespace ${part.namespace}`;
   const by = writerOf(part) === undefined ? '' : `, written by ${part.writer}`;
-  return `The most goes to ${qualified(subjectOf(part.resource))}${place} (${stateSizeText(sizeOf(group))})${by}.`;
+  return `The most goes to ${qualified(subjectOf(part.resource))}${place} (${bytesText(sizeOf(group))})${by}.`;
 }
 
 /** The largest groups with their sizes. Beside the first, those that would round to nothing are left out. */
@@ -132,6 +133,6 @@ function largest(parts: readonly UsagePart[], nameOf: (part: UsagePart) => strin
     .toSorted(([, a], [, b]) => b - a)
     .slice(0, budgetLimits.largestNamed)
     .filter(([, bytes], at) => at === 0 || bytes >= 2 ** 20 / 10)
-    .map(([name, bytes]) => `${name} (${stateSizeText(bytes)})`)
+    .map(([name, bytes]) => `${name} (${bytesText(bytes)})`)
     .join(', ');
 }

@@ -23,7 +23,7 @@ export interface Transfer extends TaskProgress {
 export const transferText = (transfer: Transfer): string =>
   `The ${transfer.purpose} of ${transfer.claim} is ${progressText(transfer)}.`;
 
-/** Describes a task's progress, such as "uploading, 1.2 GiB of 5.0 GiB, about 3 min left". */
+/** Describes a task's progress, such as "uploading, 1.2 GiB of 5 GiB, about 3 min left". */
 export function progressText(progress: TaskProgress): string {
   const step = progress.step === 'precopying' ? 'copying while the pods run' : progress.step;
   return `${step}, ${amountText(progress)}`;

@@ -1,7 +1,8 @@
 // Turns the nodes' samples into the lines of graphs. A step without a value breaks its line.
 
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { Point, Sample, UsageHistory } from '../../../../cluster/protocol/usage-history.ts';
-import { bytes, cores } from './format.ts';
+import { cores } from './format.ts';
 
 /** By step, from the period's start. Null where nothing was measured. */
 export type Values = readonly (number | null)[];
@@ -30,8 +31,8 @@ const perMinute = (value: number): string => `${value < 10 ? Number(value.toFixe
 
 const kinds: readonly { title: string; value: Measure; limit?: Measure; isFault?: true; format: Graph['format'] }[] = [
   { title: 'CPU', value: ({ cpuMs }, point) => rate(cpuMs, point, 1000), format: cores },
-  { title: 'Memory', value: (each) => each.memoryBytes, limit: (each) => each.memoryLimitBytes, format: bytes },
-  { title: 'Disk', value: (each) => each.diskBytes, limit: (each) => each.diskLimitBytes, format: bytes },
+  { title: 'Memory', value: (each) => each.memoryBytes, limit: (each) => each.memoryLimitBytes, format: bytesText },
+  { title: 'Disk', value: (each) => each.diskBytes, limit: (each) => each.diskLimitBytes, format: bytesText },
   { title: 'Restarts', value: (each) => each.restarts, isFault: true, format: String },
   { title: 'Requests', value: ({ requests }, point) => rate(requests, point, 60_000), format: perMinute },
   {

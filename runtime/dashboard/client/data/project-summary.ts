@@ -2,9 +2,10 @@
 
 import { backupLimits } from '../../../../cluster/limits/backup.ts';
 import { outcomeWord } from '../../../../cluster/objects/records/backups/backup-record.ts';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import type { ProjectDetails, ReleaseView, ScheduleView } from '../../../../cluster/protocol/dashboard.ts';
-import { capitalize, clockTime, duration, plural } from './format.ts';
+import { capitalize, clockTime, plural } from './format.ts';
 import { isHealthyClaim } from './projects.ts';
 import type { ShownProject } from './projects.ts';
 import type { Marked, Tone, View } from './view.ts';
@@ -76,7 +77,7 @@ function releaseOf({ releases, deployments }: ProjectDetails, nowMs: number): Fi
   if (current === undefined)
     return { status: deployments.length === 0 ? 'None' : 'Not numbered', tone: 'idle', detail: '' };
   const origin = [
-    current.atMs !== null && `${duration(nowMs - current.atMs)} ago`,
+    current.atMs !== null && `${durationText(nowMs - current.atMs)} ago`,
     current.user !== undefined && `by ${current.user}`,
     current.commit !== undefined && `commit ${current.commit.slice(0, 8)}`,
   ];
@@ -118,7 +119,7 @@ function backupsOf(
   if (backup === undefined)
     return { status: 'None', tone: claims.length > 0 ? 'warn' : 'idle', detail: 'See `shoal backup schedule`.' };
   const { last, completeAtMs, nextAtMs, isPaused } = backup;
-  const lastGood = completeAtMs === null ? 'None is complete.' : `Last good: ${duration(nowMs - completeAtMs)} ago`;
+  const lastGood = completeAtMs === null ? 'None is complete.' : `Last good: ${durationText(nowMs - completeAtMs)} ago`;
   if (isPaused === true) return { status: 'Paused', tone: 'warn', detail: lastGood };
   if (nowMs >= (nextAtMs ?? Infinity) + backupLimits.overdueMs)
     return { status: 'Overdue', tone: 'warn', detail: lastGood };
@@ -127,7 +128,7 @@ function backupsOf(
   if (word !== 'complete') return { status: capitalize(word), tone: backupTones[word], detail: lastGood };
   if (details.isNewerThanBackup)
     return { status: 'None yet', tone: 'warn', detail: 'The project is newer than the last backup.' };
-  const age = `${duration(nowMs - last.startedAtMs)} ago`;
+  const age = `${durationText(nowMs - last.startedAtMs)} ago`;
   const newer = details.newerClaims?.length ?? 0;
   if (newer > 0)
     return { status: 'Not yet complete', tone: 'warn', detail: `${age}, before ${plural(newer, 'volume')} existed` };

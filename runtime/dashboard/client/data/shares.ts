@@ -1,14 +1,15 @@
 // How much of their CPU, memory and disk some nodes use together.
 
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { NodeUse, NodeView, UsageView, Use } from '../../../../cluster/protocol/dashboard.ts';
-import { bytes, cores } from './format.ts';
+import { cores } from './format.ts';
 
 export type Sized = Pick<NodeView, 'name' | 'capacity' | 'bootId'>;
 export interface Share {
   readonly label: string;
   readonly used: number;
   readonly total: number;
-  readonly format: typeof bytes;
+  readonly format: typeof bytesText;
 }
 
 /** Sums over the nodes that have reported, so that a silent node doesn't look like free room. Each computer counts once. */
@@ -35,7 +36,7 @@ export function sharesOf(nodes: readonly Sized[], usage: UsageView | null): Shar
   }
   return [
     share('CPU', 'cpuMilli', cores, ({ capacity }) => capacity?.cpuMilli ?? 0),
-    share('Memory', 'memoryBytes', bytes, ({ capacity }) => capacity?.memoryBytes ?? 0),
-    share('Disk', 'diskBytes', bytes, (_, use) => use.diskCapacityBytes ?? 0),
+    share('Memory', 'memoryBytes', bytesText, ({ capacity }) => capacity?.memoryBytes ?? 0),
+    share('Disk', 'diskBytes', bytesText, (_, use) => use.diskCapacityBytes ?? 0),
   ].filter(({ total }) => total > 0);
 }

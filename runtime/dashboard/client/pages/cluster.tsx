@@ -1,8 +1,9 @@
 // The front page: the projects, current problems, what a single node failure would stop, and the map of the cluster.
 
 import type { VNode } from 'preact';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { ClusterView, UsageView } from '../../../../cluster/protocol/dashboard.ts';
-import { byName, duration, plural } from '../data/format.ts';
+import { byName, plural } from '../data/format.ts';
 import { brokenNow, hasUncounted } from '../data/problems.ts';
 import { href } from '../data/route.ts';
 import type { Dependency } from '../../../../cluster/protocol/dependencies.ts';
@@ -158,7 +159,7 @@ function upkeepFacts(
 ): Record<string, VNode | undefined> {
   const savedAtMs = Math.max(...(backups ?? []).map(({ completeAtMs }) => completeAtMs ?? -Infinity));
   const saved =
-    savedAtMs > -Infinity ? `${duration(nowMs - savedAtMs)} ago` : backups?.length ? 'None yet' : 'Not scheduled';
+    savedAtMs > -Infinity ? `${durationText(nowMs - savedAtMs)} ago` : backups?.length ? 'None yet' : 'Not scheduled';
   const virtual = addresses.find(({ service }) => service === null);
   const valid = certificates.filter(({ expiresAt }) => expiresAt !== null && Date.parse(expiresAt) > nowMs);
   return {

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import type { Node } from '../../../../cluster/objects/types.ts';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { capitalize } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
@@ -27,7 +28,7 @@ export function NodePage({ view, route }: PageProps): VNode {
     Role: capitalize(node.role ?? 'no peer') + (node.isWitness ? ', witness' : ''),
     ...(node.role === 'worker' && { 'Served by': node.servedBy ?? 'No member' }),
     Address: node.address,
-    Allocatable: `${node.cpuMilli / 1000} CPU, ${(node.memoryBytes / 2 ** 30).toFixed(1)}\u00a0GiB`,
+    Allocatable: `${node.cpuMilli / 1000} CPU, ${bytesText(node.memoryBytes).replace(' ', '\u00a0')}`,
     Version: node.version,
   };
   const problems = (view.cluster?.problems ?? []).filter((message, at) =>

@@ -3,8 +3,9 @@
 import type { VNode } from 'preact';
 import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
 import type { ContainerStatus, Pod } from '../../../../cluster/objects/types.ts';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import { dashboardPath, getJson, podPath } from '../data/api.ts';
-import { capitalize, duration } from '../data/format.ts';
+import { capitalize } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { href } from '../data/route.ts';
 import type { PageProps } from '../data/view.ts';
@@ -52,7 +53,7 @@ export function PodPage({ view, route }: PageProps): VNode {
     Node: <NodeLink name={summary.node} />,
     IP: polled.data?.status?.podIP ?? '–',
     Restarts: summary.restarts,
-    Age: duration(view.nowMs - Date.parse(summary.created)),
+    Age: durationText(view.nowMs - Date.parse(summary.created)),
   };
   return (
     <>

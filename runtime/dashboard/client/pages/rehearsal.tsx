@@ -3,10 +3,10 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { RehearsalRun } from '../../../../cluster/protocol/dashboard.ts';
 import type { Rehearsal } from '../../../../sdk/rehearsal.ts';
 import { getJson, isServedByPeer, request } from '../data/api.ts';
-import { duration } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { parseRehearsal } from '../data/rehearsal.ts';
 import type { PageProps } from '../data/view.ts';
@@ -64,7 +64,7 @@ export function RehearsalPage({ view, route }: PageProps): VNode {
   const result = opened?.result ?? run?.result;
   const failure = error ?? (opened === null && run?.error);
   const source =
-    opened === null ? `Rehearsed ${duration(Date.now() - (run?.finishedMs ?? 0))} ago` : `From ${opened.name}`;
+    opened === null ? `Rehearsed ${durationText(Date.now() - (run?.finishedMs ?? 0))} ago` : `From ${opened.name}`;
   const tools = (
     <>
       {!isServedByPeer && (

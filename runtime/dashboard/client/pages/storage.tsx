@@ -1,8 +1,9 @@
 // The claims, with the copies of their volumes and the pods that use them; backups; pushed images.
 
 import type { VNode } from 'preact';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
-import { bytes, capitalize, qualifiedName } from '../data/format.ts';
+import { capitalize, qualifiedName } from '../data/format.ts';
 import type { PageProps, ShownPod, Tone } from '../data/view.ts';
 import { Backups } from '../parts/backups.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
@@ -105,14 +106,14 @@ function ClaimRow({ claim, pods }: { claim: ClaimView; pods: readonly ShownPod[]
       </td>
       <td>{claim.namespace}</td>
       <td>{claim.storageClass || '–'}</td>
-      <td>{bytes(claim.sizeBytes)}</td>
+      <td>{bytesText(claim.sizeBytes)}</td>
       <td>
         {claim.use === undefined ? (
           '–'
         ) : (
           <span class="status">
             <i class={`mark ${claim.use.isNearlyFull ? 'warn' : 'good'}`} />
-            {bytes(claim.use.bytes)}
+            {bytesText(claim.use.bytes)}
             <small>{claim.use.percent}%</small>
           </span>
         )}

@@ -1,7 +1,8 @@
 // Elections, failures and recoveries, as a chart with a lane for each node and as a list.
 
 import type { VNode } from 'preact';
-import { byName, clockTime, duration } from '../data/format.ts';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
+import { byName, clockTime } from '../data/format.ts';
 import { setQuery } from '../data/route.ts';
 import { spansOf } from '../data/spans.ts';
 import type { Span } from '../data/spans.ts';
@@ -76,7 +77,7 @@ function Lanes({ spans, fromMs, nowMs }: { spans: readonly Span[]; fromMs: numbe
                 key={index}
                 class={`span ${span.kind}`}
                 role="img"
-                title={`${labels[span.kind]} from ${clockTime(span.fromMs, nowMs)} for ${duration(span.toMs - span.fromMs)}`}
+                title={`${labels[span.kind]} from ${clockTime(span.fromMs, nowMs)} for ${durationText(span.toMs - span.fromMs)}`}
                 style={{ left: percent(span.fromMs - fromMs), right: percent(nowMs - span.toMs) }}
               />
             ))}

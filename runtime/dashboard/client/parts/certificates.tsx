@@ -1,8 +1,8 @@
 // The certificates that Ingresses ask for.
 
 import type { VNode } from 'preact';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { CertificateView } from '../../../../cluster/protocol/dashboard.ts';
-import { duration } from '../data/format.ts';
 import type { Tone } from '../data/view.ts';
 import { Card, Lines, StatusWithCause, Table } from './layout.tsx';
 
@@ -22,7 +22,8 @@ export function Certificates({
   nowMs: number;
 }): VNode | null {
   if (certificates.length === 0) return null;
-  const expiry = (leftMs: number): string => (leftMs > 0 ? `in ${duration(leftMs)}` : `${duration(-leftMs)} ago`);
+  const expiry = (leftMs: number): string =>
+    leftMs > 0 ? `in ${durationText(leftMs)}` : `${durationText(-leftMs)} ago`;
   return (
     <Card title="Certificates">
       <Table columns={['Names', 'Status', 'Expires', 'Secret']}>

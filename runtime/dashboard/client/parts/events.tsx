@@ -1,9 +1,9 @@
 // The Kubernetes events of an object.
 
 import type { VNode } from 'preact';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { EventView } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
-import { duration } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { Status, Table } from './layout.tsx';
 import { Empty, Loaded } from './notices.tsx';
@@ -19,7 +19,7 @@ export function Events({ nowMs, ...object }: { namespace: string; kind: string; 
           <Table columns={['Age', 'Reason', 'Object', 'Message']}>
             {events.map((event, index) => (
               <tr key={index}>
-                <td>{duration(nowMs - Date.parse(event.at))}</td>
+                <td>{durationText(nowMs - Date.parse(event.at))}</td>
                 <td>
                   <Status tone={event.warning ? 'warn' : 'idle'} status={event.reason} />
                 </td>

@@ -1,8 +1,9 @@
 // Entries of the timeline as sentences, newest first.
 
 import type { VNode } from 'preact';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { TimelineEntry } from '../../../../cluster/protocol/dashboard.ts';
-import { clockTime, duration } from '../data/format.ts';
+import { clockTime } from '../data/format.ts';
 import type { Tone } from '../data/view.ts';
 
 export function History({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs: number }): VNode {
@@ -28,7 +29,7 @@ export function describe(entry: TimelineEntry): [Tone, string] {
 }
 
 function describeNode({ kind, node, term, afterMs, cause }: TimelineEntry): [Tone, string] {
-  const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : duration(afterMs)}`;
+  const after = afterMs === undefined ? '' : ` after ${afterMs < 1000 ? `${afterMs} ms` : durationText(afterMs)}`;
   switch (kind) {
     case 'started':
       return ['idle', `${node} started`];

@@ -2,9 +2,10 @@
 
 import type { VNode } from 'preact';
 import { shortName } from '../../../../cluster/objects/records/images/image-name.ts';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { ImageList } from '../../../../cluster/protocol/image-store.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
-import { bytes, clockTime, shortImage } from '../data/format.ts';
+import { clockTime, shortImage } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { Card, Lines, StatusWithCause, Table } from './layout.tsx';
 
@@ -34,7 +35,7 @@ export function PushedImages({ nowMs }: { nowMs: number }): VNode | null {
                 />
               </td>
               <td title={digest}>{shortImage(digest)}</td>
-              <td>{bytes(sizeBytes)}</td>
+              <td>{bytesText(sizeBytes)}</td>
               <td>{clockTime(Date.parse(createdAt), nowMs)}</td>
               <td>{copies.join(', ') || '–'}</td>
             </tr>

@@ -1,8 +1,9 @@
 // Pods as a table, as named chips, or as marks where space is short.
 
 import type { VNode } from 'preact';
+import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { PodUse } from '../../../../cluster/protocol/dashboard.ts';
-import { duration, plural } from '../data/format.ts';
+import { plural } from '../data/format.ts';
 import { href } from '../data/route.ts';
 import type { ShownPod } from '../data/view.ts';
 import { Status, Table } from './layout.tsx';
@@ -48,7 +49,7 @@ export function PodTable({ pods, nowMs, uses }: Pods & { nowMs: number; uses?: r
             <td key={name}>{text}</td>
           ))}
           <td>{pod.restarts}</td>
-          <td>{duration(nowMs - Date.parse(pod.created))}</td>
+          <td>{durationText(nowMs - Date.parse(pod.created))}</td>
         </tr>
       ))}
     </Table>

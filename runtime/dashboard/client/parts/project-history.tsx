@@ -1,9 +1,10 @@
 // What a project can be rolled back to: its releases, restore points and backups.
 
 import type { VNode } from 'preact';
+import { bytesText, durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { DeploymentView, PointView, ProjectDetails, ProjectView } from '../../../../cluster/protocol/dashboard.ts';
 import { unsavedText } from '../../../../cluster/objects/records/backups/backup-record.ts';
-import { bytes, capitalize, clockTime, duration, shortImage } from '../data/format.ts';
+import { capitalize, clockTime, shortImage } from '../data/format.ts';
 import { releaseTones, withClaimsOf } from '../data/project-summary.ts';
 import type { Marked, Tone, View } from '../data/view.ts';
 import { Backups } from './backups.tsx';
@@ -32,7 +33,8 @@ const pointTones: Record<PointView['phase'], Tone> = {
 export const ProjectReleases = (props: Props): VNode =>
   props.details.releases?.length ? <Releases {...props} /> : <Deployments {...props} />;
 
-const timeAndAge = (atMs: number, nowMs: number): string => `${clockTime(atMs, nowMs)}, ${duration(nowMs - atMs)} ago`;
+const timeAndAge = (atMs: number, nowMs: number): string =>
+  `${clockTime(atMs, nowMs)}, ${durationText(nowMs - atMs)} ago`;
 
 function Releases({ project: { name }, details, view }: Props): VNode {
   const releases = details.releases ?? [];
@@ -153,7 +155,7 @@ export function ProjectPoints({ project, details: { points }, view }: Props): VN
               <Lines lines={point.claims} />
               {point.lacking.length > 0 && <small class="cause">Lacks {unsavedText(point.lacking)}</small>}
             </td>
-            <td>{point.phase === 'stored' ? bytes(point.bytes) : '–'}</td>
+            <td>{point.phase === 'stored' ? bytesText(point.bytes) : '–'}</td>
           </tr>
         ))}
       </Table>

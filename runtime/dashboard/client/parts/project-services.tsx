@@ -2,9 +2,10 @@
 
 import type { VNode } from 'preact';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { WorkloadUse } from '../../../../cluster/protocol/memory.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
-import { bytes, clockTime } from '../data/format.ts';
+import { clockTime } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import type { ShownProject } from '../data/projects.ts';
 import { href, hrefWith } from '../data/route.ts';
@@ -97,7 +98,7 @@ function ServiceRow({
       <td>{ready}</td>
       <td>{pods.reduce((sum, { restarts }) => sum + restarts, 0)}</td>
       {amounts.map((amount, index) => (
-        <td key={index}>{amount ? bytes(amount) : '–'}</td>
+        <td key={index}>{amount ? bytesText(amount) : '–'}</td>
       ))}
       <td>
         <a href={logHref(name)} aria-label={`Show the log of ${name}`}>

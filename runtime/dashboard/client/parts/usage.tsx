@@ -1,9 +1,10 @@
 // CPU, memory and disk use, as facts of a page and as meters on the map.
 
 import type { VNode } from 'preact';
+import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { UsageView, Use } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
-import { bytes, cores } from '../data/format.ts';
+import { cores } from '../data/format.ts';
 import { usePoll } from '../data/poll.ts';
 import { sharesOf } from '../data/shares.ts';
 import type { Share, Sized } from '../data/shares.ts';
@@ -56,7 +57,7 @@ export function useTexts(use: Use | undefined): Record<'CPU' | 'Memory' | 'Scrat
     typeof value === 'number' ? format(value) : '–';
   return {
     CPU: text(use?.cpuMilli, cores),
-    Memory: text(use?.memoryBytes, bytes),
-    'Scratch disk': text(use?.diskBytes, bytes),
+    Memory: text(use?.memoryBytes, bytesText),
+    'Scratch disk': text(use?.diskBytes, bytesText),
   };
 }

@@ -27,8 +27,8 @@ test('too little disk or memory is reported with what is needed', () => {
     { diskBytes: gibibyte, memoryBytes: gibibyte },
     '/x',
   );
-  assert.match(problems[0], 'need 9.5 GiB in /x, which has 1.0 GiB free');
-  assert.match(problems[1], 'need 1.3 GiB of memory, and 1.0 GiB is available');
+  assert.match(problems[0], 'need 9.5 GiB in /x, which has 1 GiB free');
+  assert.match(problems[1], 'need 1.3 GiB of memory, and 1 GiB is available');
 });
 
 test("full disks don't fill the computer's, and the images always fit", () => {

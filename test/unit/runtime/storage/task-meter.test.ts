@@ -66,7 +66,7 @@ test('slow work goes on however long it takes, and work that only idles fails', 
   try {
     meter.begin('uploading', 2 ** 30);
     assert.is(await outcomeAt(1_000), 'done');
-    assert.match(await outcomeAt(20), 'no progress for 30 minutes (uploading, 3 MiB of 1.0 GiB)');
+    assert.match(await outcomeAt(20), 'no progress for 30 minutes (uploading, 2.6 MiB of 1 GiB)');
   } finally {
     mock.timers.reset();
   }

@@ -32,7 +32,10 @@ test('one namespace fills the whole limit, is named for it, and leaves others a 
   leader.limit(mebibyte);
   assert.ok(exhaust(leader, () => secret(`s${count++}`, 2_000), { account: 'scanner' }) > 0.995);
   assert.is(leader.why.code, 'StateFull');
-  assert.match(memoryProblems(leader.state, [])[0].message, 'to secrets in namespace a (1 MiB), written by scanner.');
+  assert.match(
+    memoryProblems(leader.state, [])[0].message,
+    /to secrets in namespace a \(10\d\d KiB\), written by scanner\./,
+  );
   exhaust(leader, () => secret(`s${count++}`, 500, 'b'), { account: 'scanner' });
   assert.is(leader.offer(secret('mine', 4_000, 'b'), { account: 'ann' }), 'taken');
 });
