@@ -1,4 +1,4 @@
-// What `npm run trial -- --list` prints: the core trials, then the others, and which of them have yet to pass.
+// Which trials have yet to pass: what `npm run trial -- --list` prints, and the order of `--oldest`.
 
 import { coreTrials } from './core.ts';
 import { parsePass } from './passes.ts';
@@ -19,6 +19,15 @@ export function listing(summaries, passes, version) {
     '',
     `* Has not passed since the last release: ${tally(coreTrials)} core trials, and ${tally(others)} others.`,
   ].join('\n');
+}
+
+/** The trials outside the core that are due, beginning with those that have never passed. */
+export function stalestFirst(names, passes, version) {
+  const passOf = (name) => parsePass(passes[name] ?? '');
+  const dateOf = (name) => passOf(name).date ?? '';
+  return names
+    .filter((name) => !coreTrials.includes(name) && passOf(name).version !== version)
+    .sort((a, b) => dateOf(a).localeCompare(dateOf(b)));
 }
 
 function passText(pass) {

@@ -8,7 +8,7 @@ import { realCheckFiles } from '../../runner/promises.ts';
 import { programOf } from '../../scripts/programs.ts';
 import { coreTrials } from '../../trials/runner/core.ts';
 import { formerTrials, mergedTrials } from '../../trials/runner/former.ts';
-import { listing } from '../../trials/runner/listing.ts';
+import { listing, stalestFirst } from '../../trials/runner/listing.ts';
 import { chooseParts } from '../../trials/runner/parts.ts';
 import { runTrial } from '../../trials/runner/trial.ts';
 
@@ -37,6 +37,16 @@ test('only a pass of the coming version counts as one since the last release', (
     '* Has not passed since the last release: 11 of 12 core trials, and 1 of 1 others.',
   ])
     assert.ok(lines.includes(line), line);
+});
+
+test('--oldest begins with the trials that have never passed, and leaves out the core and recent passes', () => {
+  const passes = { deploy: 'aaaa 2027-01-04', drills: 'bbbb 2027-01-02', images: 'cccc 2027-01-05 0.11.0 9s' };
+  const names = ['deploy', 'drills', 'images', 'pools', 'storms'];
+  assert.equal(stalestFirst(names, passes, '0.11.0'), ['storms', 'drills', 'deploy']);
+  const { status, stdout } = trial('--oldest', '--minutes', '0');
+  assert.not.match(stdout, /──|PASS|FAIL/);
+  assert.is(status, 0);
+  assert.is(trial('--oldest', '--minutes', 'soon').status, 2);
 });
 
 test('the list begins with the core trials', () => {
