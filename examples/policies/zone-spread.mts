@@ -8,9 +8,9 @@ import type { PolicyNode, SchedulingPolicy } from 'shoal';
 const zoneOf = (node: PolicyNode): string => node.labels.get('topology.kubernetes.io/zone') ?? node.name;
 
 export default {
-  evaluate(pod, nodes) {
+  evaluate(pod, nodes, cluster) {
     const siblings = new Map<string, number>();
-    for (const node of nodes) {
+    for (const node of cluster.nodes) {
       const here = node.owners.get(pod.owner ?? '') ?? 0;
       siblings.set(zoneOf(node), (siblings.get(zoneOf(node)) ?? 0) + here);
     }

@@ -17,9 +17,11 @@ def free_share(node):
 
 
 for line in sys.stdin:
-    nodes = json.loads(line)["nodes"]
+    request = json.loads(line)
+    nodes = request["nodes"]
     siblings = Counter()
-    for node in nodes:
+    # A node that is too full for this pod may still hold its siblings.
+    for node in nodes + request.get("otherNodes", []):
         siblings[zone_of(node)] += node["siblings"]
     # One entry for each node: a number (higher is better), or a string that says why the pod must not go there.
     scores = [10 * free_share(node) - 20 * siblings[zone_of(node)] for node in nodes]

@@ -74,8 +74,10 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
     const isNew = files[index] === undefined;
     saveScenario(scenario, (files[index] ??= reserveFile(flags.out)));
     const { key, wording } = failures[0] ?? {};
-    if (isNew)
-      progress.print(printable(`Saved ${files[index]}, which violates: ${key}${wording ? ` (${wording} …)` : ''}`));
+    if (!isNew) return;
+    progress.print(printable(`Saved ${files[index]}, which violates: ${key}${wording ? ` (${wording} …)` : ''}`));
+    if (index === 0 && basename(files[index]) !== '1.yaml')
+      progress.print(printable(`The files with lower numbers in ${flags.out} are those of earlier searches.`));
   }
 
   /** The report of a crash has its whole cause, so it is worth printing even if the disk is full. */

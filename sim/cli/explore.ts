@@ -35,7 +35,7 @@ export function exploreCommand(): Command {
     .option('--also <kinds>', `with programs, draw these faults too: ${optionalChaosKinds.join(', ')}`, kinds)
     .option(
       '--budget <duration>',
-      'begin no run after this much real time (default: 5m; up to 30m until a crash test has a verdict)',
+      'begin no run after this much real time; shrinking a finding may take longer (default: 5m; up to 30m until a crash test has a verdict)',
     )
     .option('--runs <n>', 'try this many plans at most', integer(1, 100_000))
     .option('--seed <n>', "override the scenario's seed", seed)

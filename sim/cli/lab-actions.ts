@@ -69,7 +69,7 @@ export async function verify(file: string, flags: Flags & { readonly seeds: Seed
   );
   await executeMissing(experiment, [...own, ...full], flags);
   const [fast = [], slow = []] = [own, full].map((runs) => runs.flatMap((each) => savedResult(dir, each) ?? []));
-  const { text, agree } = compareRankings(fast, slow);
+  const { text, agree } = compareRankings(fast, slow, experiment.spec.metrics);
   console.log(
     `\n${text}\n\n${agree ? 'The rankings agree.' : 'The rankings differ. With few outages, try more --seeds.'}`,
   );

@@ -14,6 +14,10 @@ export function labCommand(): Command {
   const lab = new Command('lab')
     .description('Compare scheduling policies over clusters, workloads, failures and seeds.')
     .configureHelp({ commandUsage: usageOf })
+    .addHelpText(
+      'after',
+      '\nThe default command is `run`; `shoal lab run --help` lists its flags, such as --page and --out.',
+    )
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
   const command = (name: string, description: string): Command =>
     lab

@@ -4,6 +4,7 @@ import type { Examination, RunSource } from '../scenario/examine/examination.ts'
 import { plural } from '../scenario/output/table.ts';
 import type { Evidence } from '../scenario/runner/explain/diagnosis.ts';
 import { gather } from '../scenario/runner/explain/reruns.ts';
+import type { Scenario } from '../scenario/load.ts';
 import type { OpenScenario } from '../scenario/runner/open.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
 import { runTwiceIfFailing } from '../scenario/runner/run.ts';
@@ -44,10 +45,7 @@ export function seedRuns({ scenario, written, source, overrides }: OpenScenario,
   const tally = (): string => `${runs} of ${count} seeds, ${failures} failed`;
 
   function showProgress(seed: number, { elapsedMs, pods }: RunProgress): void {
-    // A suite's duration is only a limit.
-    const total = scenario.suite === undefined ? ` of ${scenario.durationMs / 1000}` : '';
-    const phase =
-      elapsedMs === null ? 'starting the applications' : `${Math.floor(elapsedMs / 1000)}${total} s simulated`;
+    const phase = phaseText(scenario, elapsedMs);
     const text = count === 1 ? `seed ${seed}: ${phase}, ${plural(pods, 'pod')}` : tally();
     const done = count === 1 ? (elapsedMs ?? 0) / scenario.durationMs : runs;
     ticks += 1;
@@ -98,4 +96,14 @@ export function seedRuns({ scenario, written, source, overrides }: OpenScenario,
   }
 
   return { play: (examination) => play(examination).finally(progress.end) };
+}
+
+function phaseText({ suite, durationMs }: Scenario, elapsedMs: number | null): string {
+  if (elapsedMs === null) return 'starting the applications';
+  const seconds = Math.floor(elapsedMs / 1000);
+  const total = durationMs / 1000;
+  // A suite's duration is only a limit.
+  if (suite !== undefined) return `${seconds} s simulated`;
+  if (seconds <= total) return `${seconds} of ${total} s simulated`;
+  return `${total} s simulated, and ${Math.ceil(seconds - total)} s of last checks`;
 }

@@ -267,7 +267,7 @@ test('the report names differing settings and the distance from the log, and the
     replay('sacct', failed, { policies: { easy: { queue: 'backfill' }, mine } }),
   );
   for (const line of [
-    /scheduler\.ties +- +name/,
+    /scheduler\.ties +fewest-pods +name/,
     /defines +- +rank/,
     /\(the log\) +900 +45\n/,
     /easy +0 +0% +0\n/,

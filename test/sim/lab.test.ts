@@ -228,6 +228,15 @@ test('verify repeats runs in the full simulator, and notices another ranking', (
   );
 });
 
+test('verify ties means next to zero, and also ranks by the metrics that the study names', () => {
+  const results = (metric, ...values) =>
+    values.map((value, i) => ({ policy: `p${i}`, seed: 1, metrics: { [metric]: value } }));
+  assert.ok(compareRankings(results('downtime', 0, 0), results('downtime', 0, 0.00025)).agree);
+  const [fast, full] = [results('unavailability', 1, 2), results('unavailability', 2, 1)];
+  assert.ok(compareRankings(fast, full).agree);
+  assert.not(compareRankings(fast, full, ['unavailability']).agree);
+});
+
 test('tasks wait for room, and maxPerNode holds', async () => {
   const tasks = [{ every: '400s', for: '500s', cpu: 4 }];
   const { unavailability, cpuAllocated } = await measure({ nodes: [{}], workload: { tasks } });

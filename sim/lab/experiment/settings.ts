@@ -17,6 +17,7 @@ export function settingsInEffect(
 ): Record<string, string> {
   const { scheduler, ...others } = settings;
   const given = typeof scheduler === 'string' ? { policy: scheduler } : scheduler;
+  const isOwn = typeof scheduler !== 'string' && (scheduler.module ?? scheduler.program) !== undefined;
   const defines = [...podHooks.filter((hook) => policy[hook]), ...taskHooks.filter((hook) => queue?.[hook])];
   const repairs = repairIntervalSeconds(settings.timings, policy) > 0;
   return flatten({
@@ -24,7 +25,14 @@ export function settingsInEffect(
     queue: queue?.discipline,
     spares: queue?.spares || undefined,
     progressWindow: queue?.checkProgress && `${(queue.progressWindowMs ?? 0) / 1000}s`,
-    scheduler: { policy: 'default', ...given, ...policy },
+    scheduler: {
+      policy: isOwn ? undefined : 'default',
+      ...given,
+      ...policy,
+      ties: policy.ties ?? 'fewest-pods',
+      // The row `planner` has its effect.
+      repair: undefined,
+    },
     defines: defines.join(', ') || undefined,
     voters: voters.length === 0 ? 'external' : voters.length,
     ...(hasServices && { planner: repairs ? 'on' : 'off' }),

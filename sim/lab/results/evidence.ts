@@ -16,6 +16,9 @@ const haltsMin = 10;
 const gangFailuresMin = 20;
 /** A file of outages that spans less of the run probably ends early, or has the wrong unit or origin. */
 const traceShareMin = 0.5;
+/** Seeds that choose among a handful of cases, as with `random zone`, mostly repeat each other. */
+const distinctShareMin = 0.5;
+const fewCasesMax = 10;
 
 /** `policies` holds each policy's runs of one case. `leftOut` names the policies that lack the metric. */
 export function warningsFor(
@@ -46,12 +49,18 @@ function playedWarnings(runs: readonly RunResult[]): string[] {
     );
   }
   const seeds = new Set(runs.map(({ seed }) => seed)).size;
-  const playedTheSame = (own: readonly RunResult[]): boolean =>
-    own.every(({ played }) => played !== undefined && played.digest === own[0]?.played?.digest);
-  if (seeds > 1 && [...Map.groupBy(runs, ({ policy }) => policy).values()].every(playedTheSame)) {
+  // Without a digest, a run counts as a case of its own.
+  const casesOf = (own: readonly RunResult[]): number => new Set(own.map((run) => run.played?.digest ?? run)).size;
+  const cases = Math.max(...[...Map.groupBy(runs, ({ policy }) => policy).values()].map(casesOf));
+  if (seeds > 1 && cases === 1) {
     warnings.push(
       `All ${seeds} seeds played the same workload and outages, so the intervals say nothing about others. ` +
         'Add random failures, or give a CSV trace "from: random".',
+    );
+  } else if (cases <= seeds * distinctShareMin && cases <= fewCasesMax) {
+    warnings.push(
+      `The ${seeds} seeds played only ${cases} different sets of outages, so the intervals say nothing about others. ` +
+        'Add random failures.',
     );
   }
   return warnings;

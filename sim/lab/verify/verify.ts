@@ -15,6 +15,13 @@ import { figure, metricTitle } from '../results/text.ts';
 
 /** Means this close count as a tie: the simulator's detection times and placements vary by themselves. */
 const tieShare = 0.05;
+/** Next to 0 no share would do, so means also tie within this many seconds, evictions or percent. */
+const tieDistance = 0.01;
+
+/** The rankings that are always compared. */
+const usualMetrics: readonly string[] = ['downtime', 'needlessEvictions'];
+/** The full simulator also measures these. They are compared if the study names them. */
+const furtherMetrics: readonly string[] = ['unavailability', 'podsMoved'];
 
 /** The same run in the full simulator. Throws `BadInput` if that can't repeat it. */
 export function fullRun(experiment: Experiment, run: Run): Run {
@@ -47,16 +54,18 @@ export function fullRun(experiment: Experiment, run: Run): Run {
   return { ...run, id: `full-${run.id}`, full: true };
 }
 
-const isTie = (a: number, b: number): boolean => Math.abs(a - b) <= tieShare * Math.max(a, b);
+const isTie = (a: number, b: number): boolean => Math.abs(a - b) <= Math.max(tieShare * Math.max(a, b), tieDistance);
 
 /** Two policies are ranked differently if one side tells them apart, and the other doesn't put them in that order. */
 export function compareRankings(
   lab: readonly RunResult[],
   full: readonly RunResult[],
+  named: readonly string[] = [],
 ): { text: string; agree: boolean } {
+  const metrics = [...usualMetrics, ...furtherMetrics.filter((metric) => named.includes(metric))];
   const simulated = compare(full);
   const sections = compare(lab)
-    .filter(({ metric }) => metric === 'downtime' || metric === 'needlessEvictions')
+    .filter(({ metric }) => metrics.includes(metric))
     .map((own) => {
       const other = simulated.find((each) => caseTitle(each) === caseTitle(own) && each.metric === own.metric);
       const rows = own.policies.map(({ policy, mean }, at) => ({

@@ -20,7 +20,7 @@ export function explorationText(exploration: Exploration, files: readonly string
     ...exploration.findings
       .slice(told)
       .flatMap(({ failures, result, scenario, mayShrinkFurther }, i) => [
-        `Finding ${told + i + 1}. Repeat it with \`shoal sim run ${files[told + i]}${replayFlagOf(scenario)} --strict\`.`,
+        `Finding ${told + i + 1}. Repeat it with \`shoal sim replay ${files[told + i]}\`.`,
         ...symptomSections(failures).flat(),
         ...(result === undefined
           ? []
@@ -100,7 +100,7 @@ function planLines(exploration: Exploration): string[] {
     ...assumptions.map((text) => `Assumed: ${text}`),
     '',
     ...textTable([
-      ['PLANS', 'TRIED', 'KNOWN'],
+      ['PLANS', 'TRIED', 'POSSIBLE SO FAR'],
       ...coverage.map(({ plans, tried, known }) => [plans, tried, known]),
     ]).split('\n'),
     '',
@@ -108,7 +108,7 @@ function planLines(exploration: Exploration): string[] {
     ...(left > 0 ? [`Not tried: ${plural(left, 'plan')}, and those that would follow from them.`] : []),
     ...(left === 0 && !hasPrograms ? ['Every plan was tried.'] : []),
     ...(missed === 0 ? [] : [`Of those, ${missed} ran, but found no pod or line to hit.`]),
-    `It never tries faults that last for good${hasPrograms ? '' : ', slow pods or lossy links'}.`,
+    `The search tries no permanent faults${hasPrograms ? '' : ', slow pods or lossy links'}.`,
   ];
 }
 

@@ -94,13 +94,18 @@ export function startProgram(
   });
 
   return {
-    evaluate(pod, nodes) {
-      const described = nodes.map((node) => ({
-        ...describeNode(node),
-        siblings: node.owners.get(pod.owner ?? '') ?? 0,
-        ...extrasOf(node),
-      }));
-      return askFor('scores', { pod: describePod(pod), nodes: described }) as Verdict[];
+    evaluate(pod, nodes, cluster) {
+      const siblingsOn = (node: PolicyNode): number => node.owners.get(pod.owner ?? '') ?? 0;
+      const described = nodes.map((node) => ({ ...describeNode(node), siblings: siblingsOn(node), ...extrasOf(node) }));
+      const feasible = new Set(nodes.map(({ name }) => name));
+      const otherNodes = [...cluster.nodes]
+        .filter((node) => siblingsOn(node) > 0 && !feasible.has(node.name))
+        .map((node) => ({ ...describeNode(node), siblings: siblingsOn(node) }));
+      return askFor('scores', {
+        pod: describePod(pod),
+        nodes: described,
+        ...(otherNodes.length > 0 && { otherNodes }),
+      }) as Verdict[];
     },
     plan({ nodes, applications }) {
       return askFor('moves', {

@@ -118,6 +118,12 @@ async function warningsOf(options) {
   return compare(results)[0].warnings.join('\n');
 }
 
+test('the results warn of seeds that choose among a few outages', async () => {
+  const failures = { faults: [{ at: '1m', kill: 'random node', for: '1m' }] };
+  assert.match(await warningsOf({ failures, duration: '5m', seeds: 20 }), /The 20 seeds played only \d different sets/);
+  assert.not.match(await warningsOf({ failures, duration: '5m', seeds: 3 }), 'different sets');
+});
+
 test('the results warn of a short file, and of seeds that played the same', async () => {
   const short = /outages span only 0\.83% of the run/;
   const same = /All 3 seeds played the same workload and outages/;

@@ -76,8 +76,14 @@ test('the example places alike in a peer, as a simulated module and in Python', 
     const { uid } = pod(add('owner', { schedulerName: 'nobody' })).metadata;
     const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'owner', uid, controller: true }];
     const nodes = [1, 2, 3, 4].map((n) => add(`web-${n}`, {}, { ownerReferences })).map(where);
+    // The first replica fills its node.
+    const tight = cluster('aab', { ...policy, ties: 'name' });
+    const owner = tight.pod(tight.add('owner', { schedulerName: 'nobody' })).metadata;
+    const ofOwner = { ownerReferences: [{ ...ownerReferences[0], uid: owner.uid }] };
+    const large = [1, 2].map((n) => tight.add(`db-${n}`, asking('3'), ofOwner)).map(tight.where);
     close();
     assert.equal(nodes, ['peer-1', 'peer-4', 'peer-2', 'peer-4']);
+    assert.equal(large, ['peer-1', 'peer-3']);
   }
 });
 
