@@ -1,6 +1,6 @@
 // The pod network on real hosts: behind NAT, in a cloud, on a cut LAN and on a narrow path. Arguments choose parts:
 // `nat`, `lan` and `narrow` try the default backend and WireGuard, and `auto` tries that backend on four odd networks.
-// Needs root, Docker, WireGuard's tools and tcpdump, and for `nat` also QEMU.
+// Needs root and Docker. The first three parts also take WireGuard's tools and tcpdump, and `nat` QEMU.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -321,5 +321,8 @@ async function tryNetwork(network: Network): Promise<void> {
   await runTrial(trial, () => network.run(cluster));
 }
 
-const parts = Object.entries(networks).map(([name, network]) => [name, () => tryNetwork(network)]);
+const parts = Object.entries(networks).map(([name, network]) => [
+  name,
+  { needs: `WireGuard, tcpdump${name === 'nat' ? ' and QEMU' : ''}`, run: () => tryNetwork(network) },
+]);
 await runParts({ ...Object.fromEntries(parts), ...autoParts });

@@ -103,7 +103,7 @@ async function machines() {
 }
 
 let removeEmulator = () => {};
-await runTrial({ cluster, afterClose: removeEmulator }, async () => {
+await runTrial({ cluster, afterClose: () => removeEmulator() }, async () => {
   mkdirSync(dir);
   for (const [architecture, compiler] of Object.entries({ amd64: 'gcc', arm64: 'aarch64-linux-gnu-gcc' })) {
     const flags = ['-static', '-nostdlib', '-fno-stack-protector', '-x', 'c', '-'];

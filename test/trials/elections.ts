@@ -162,7 +162,7 @@ async function play(
     },
   });
   const stopWrites = startWrites(cluster, acks);
-  return runTrial({ cluster, report: () => printLogs(cluster.peers), beforeClose: stopWrites }, async () => {
+  return runTrial({ stage: cluster, report: () => printLogs(cluster.peers), beforeClose: stopWrites }, async () => {
     await until('the first writes', () => acks.length > 30, patienceMs);
     const before = await statusOf(await leaderOf(cluster)),
       from = acks.length;

@@ -97,8 +97,8 @@ await runTrial(trial, async () => {
     const after = await podNames();
     rows.push([name, namedAfter, String(before.filter((pod) => !after.includes(pod)).length)]);
   }
+  assert(
+    rows.every((row) => row.at(-1) === '0'),
+    'a replica moved',
+  );
 });
-assert(
-  rows.every((row) => row.at(-1) === '0'),
-  'a replica moved',
-);

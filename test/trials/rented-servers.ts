@@ -1,5 +1,5 @@
-// Three commands put a site on servers that share no LAN, and DNS follows them through failures. It needs what
-// `.ci/run --install` installs, and root, BIND, lego and external-dns.
+// Three commands put a site on servers that share no LAN, and DNS follows them through failures. It needs root,
+// Docker, BIND, Pebble, Traefik, lego and external-dns. All parts but the last take what `.ci/run --install` installs.
 //
 //     npm run trial rented-servers -- [RELEASE_FOLDER] [--parts cuts,drain,quiet,wildcard,dual-stack]
 //
@@ -14,6 +14,7 @@ import { dualStack } from './rented/dual-stack.ts';
 import { cuts, drain, quiet } from './rented/failures.ts';
 import { startStage } from './rented/stage.ts';
 import { wildcard } from './rented/wildcard.ts';
+import { requireNeeds } from './runner/needs.ts';
 import { chooseParts } from './runner/parts.ts';
 import { runTrial } from './runner/trial.ts';
 
@@ -31,6 +32,7 @@ if (chosen.some((name) => name in parts)) await tryServers();
 if (chosen.includes('dual-stack')) await dualStack();
 
 async function tryServers(): Promise<void> {
+  requireNeeds('what `.ci/run --install` installs');
   const stage = await startStage(positionals[0] && resolve(positionals[0]));
   const trial = {
     stage,

@@ -1,7 +1,7 @@
 // Upgrades clusters of the previous release while they are in use. Arguments choose parts: `load` has HTTP clients,
 // writers and a rollback, `volume` has PostgreSQL on a replicated volume, and `project` deploys a compose project again.
 // SHOAL_PREVIOUS names a checkout of that release, with its dependencies installed.
-// Needs root, Docker, Compose, QEMU and PostgreSQL.
+// Needs root. Each part names what else it takes.
 
 import { join, resolve } from 'node:path';
 import { runParts } from './runner/parts.ts';
@@ -14,7 +14,7 @@ if (checkout === undefined) throw new Error('set SHOAL_PREVIOUS to a checkout of
 const previous = [process.execPath, join(resolve(checkout), 'runtime/cli/shoal.ts')];
 
 await runParts({
-  load: () => upgradeUnderLoad(previous),
-  volume: () => upgradeVolume(previous),
-  project: () => upgradeProject(previous),
+  load: { needs: 'Docker', run: () => upgradeUnderLoad(previous) },
+  volume: { needs: 'QEMU and PostgreSQL', run: () => upgradeVolume(previous) },
+  project: { needs: 'Docker and Compose', run: () => upgradeProject(previous) },
 });

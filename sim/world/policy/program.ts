@@ -98,7 +98,7 @@ export function startProgram(
       const siblingsOn = (node: PolicyNode): number => node.owners.get(pod.owner ?? '') ?? 0;
       const described = nodes.map((node) => ({ ...describeNode(node), siblings: siblingsOn(node), ...extrasOf(node) }));
       const feasible = new Set(nodes.map(({ name }) => name));
-      const otherNodes = [...cluster.nodes]
+      const otherNodes = cluster.nodes
         .filter((node) => siblingsOn(node) > 0 && !feasible.has(node.name))
         .map((node) => ({ ...describeNode(node), siblings: siblingsOn(node) }));
       return askFor('scores', {

@@ -134,7 +134,7 @@ const networks: Readonly<Record<string, Network>> = {
 };
 
 export const autoParts = Object.fromEntries(
-  Object.entries(networks).map(([name, network]) => [`auto/${name}`, () => tryNetwork(network)]),
+  Object.entries(networks).map(([name, network]) => [`auto/${name}`, { run: () => tryNetwork(network) }]),
 );
 
 async function tryNetwork(network: Network): Promise<void> {

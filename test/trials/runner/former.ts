@@ -26,6 +26,5 @@ export const mergedTrials = {
   'rented-dual-stack': () => ['rented-servers', '--parts', 'dual-stack'],
   restore: () => ['restore-volumes', 'applications'],
   'upgrade-project': () => ['upgrade', 'project'],
-  'upgrade-site': () => ['upgrade-chores', 'abandon'],
   'upgrade-volume': () => ['upgrade', 'volume'],
 };

@@ -41,6 +41,14 @@ export function openingComment(path) {
 /** What the script at this path needs and this machine lacks. */
 export const missingFor = (path) => needsOf(openingComment(path)).filter((need) => !isAvailable(need));
 
+/** For a part that needs more than its trial: `needs` is the rest of such a sentence. Exits with 77 if any is missing. */
+export function requireNeeds(needs) {
+  const missing = needsOf(`Needs ${needs}.`).filter((need) => !isAvailable(need));
+  if (missing.length === 0) return;
+  console.error(`This trial needs ${missing.join(', ')}. Its other parts may need less.`);
+  process.exit(77);
+}
+
 export function needsOf(comment) {
   const sentence = /\b(?:Needs|It needs) (?!no )(.*?)(?:[.;:] |\.?$)/.exec(comment)?.[1] ?? '';
   const words = sentence.split(/[^\w./-]+/);

@@ -1,4 +1,4 @@
-// How every trial runs: a failure is explained, the results are printed, and whatever was started is cleaned up.
+// How a trial runs on its hosts: a failure is explained, the results are printed, and whatever was started is cleaned up.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printLogs } from '../../e2e/host-cluster.ts';

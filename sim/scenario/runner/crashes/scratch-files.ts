@@ -9,7 +9,7 @@ import { wordingOf } from './complaints.ts';
 import type { Course, PlayedPhase } from './course.ts';
 import type { Session } from './session.ts';
 
-/** Finds the actions that fail without their scratch files. This spoils the session's data, so it comes last. */
+/** Finds the actions that fail on the scratch files of their own earlier run. This spoils the session's data, so it comes last. */
 export async function findScratchFailures(
   session: Session,
   { phases, operations }: Course,
