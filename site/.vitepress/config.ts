@@ -48,6 +48,10 @@ const markdown: MarkdownOptions = {
       const render = rules[name]!;
       rules[name] = (...args) => render(...args).replaceAll('{{', '{<wbr>{');
     }
+    // A browser would break a line between a flag's dashes and its name.
+    const inline = rules.code_inline!;
+    rules.code_inline = (...args) =>
+      inline(...args).replaceAll(/(?<=[ >])--[a-z][\w-]*/g, '<span class="flag">$&</span>');
     const fence = rules.fence!;
     rules.fence = rules.code_block = (tokens, index, ...rest) => {
       const { info, content } = tokens[index]!;
