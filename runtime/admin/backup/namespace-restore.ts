@@ -80,7 +80,8 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   await client.json('PATCH', `/api/v1/namespaces/${target}`, {
     metadata: { annotations: { [restoringAnnotation]: null } },
   });
-  restore.print(`Restored namespace ${target}: ${objects.length} objects and ${claims.length} claims.`);
+  const claimCount = claims.length === 1 ? '1 claim' : `${claims.length} claims`;
+  restore.print(`Restored namespace ${target}: ${objects.length} objects and ${claimCount}.`);
   if (source === target) return;
   const isProject = get(opened.backup.state, objectKey(resources.configMaps, source, manager)) !== null;
   restore.print(

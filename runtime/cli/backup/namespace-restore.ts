@@ -61,11 +61,12 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
 async function restoreBackup(restore: Restore, flags: NamespaceRestoreFlags): Promise<void> {
   const { client, opened, source, target, isOwn } = restore;
   async function beforeChanges(): Promise<void> {
-    if (!isOwn && flags.yes !== true)
-      await agreed(
-        target,
-        `The objects and claims in ${target} will be set back to that. The present volumes are kept. `,
+    if (!isOwn) {
+      computer().console.log(
+        `This sets the objects and claims in ${target} back to that. The present volumes are kept.`,
       );
+      if (flags.yes !== true) await agreed(target);
+    }
     await pushLostImages(restore, endpointOf(flags));
   }
   await withRestoreLock(flags, target, (locked) => restoreInto({ ...restore, client: patient(locked) }, beforeChanges));

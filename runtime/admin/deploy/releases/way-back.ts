@@ -101,7 +101,7 @@ export function wayBackText(all: Releases, usable: readonly string[]): string {
       newer === undefined || !usable.includes(older?.name ?? '')
         ? ''
         : ` That point is from before an earlier failed deployment; ${newer.name} is newer, but may be migrated.`;
-    return `Fix it and deploy again, or go back with ${data}.${loss} Without --data, only the services go back.`;
+    return `Fix it and deploy again, or go back with ${data}.${loss} With --data, the latest writes are undone too; without it, only the services go back.`;
   }
   if (hasSwitched(operation)) {
     const other = target.points.find(({ name }) => usable.includes(name));
