@@ -1,6 +1,7 @@
 // What a scenario may ask of the simulator, but not of real hosts.
 
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
+import { isProgramAction } from '../scenario/faults.ts';
 import type { Blow } from '../scenario/faults.ts';
 import type { Scenario } from '../scenario/load.ts';
 import { nodeGroup } from '../scenario/nodes.ts';
@@ -89,7 +90,7 @@ function* inFault(fault: Blow, path: YamlPath): Generator<Refusal> {
   const { action, by = {}, targets, apartFrom, direction, aim = 'none', inPlace } = fault;
   if (inPlace)
     yield [[...path, 'inPlace'], 'only the simulator restarts programs without the kubelet; remove this field'];
-  if (action === 'hold' || action === 'damage') yield [[...path, action], 'only simulated programs can get this fault'];
+  if (isProgramAction(action)) yield [[...path, action], 'only simulated programs can get this fault'];
   if (aim !== 'none') yield [[...path, 'aim'], "only the simulator sees a program's calls; remove this field"];
   for (const effect of Object.keys(by)) {
     const why = refusedEffects[effect];

@@ -1,9 +1,12 @@
-// A fault's `aim`: the step of a program at which a crash, a power cut or a pause strikes.
+// A fault's `aim`: the step of a program at which the fault strikes.
 
 import { z } from 'zod';
 import { crashPointKinds } from '../world/pods.ts';
 
-const aimPoints = [...crashPointKinds, 'after line', 'after reply'] as const;
+const aimPoints = [...crashPointKinds, 'after line', 'before reply', 'after reply'] as const;
+
+/** These are moments of a client: its server has just sent a reply, or that has just arrived. */
+export const isAtReply = (point: string): boolean => point === 'before reply' || point === 'after reply';
 
 const aimAtPoint = z
   .strictObject({
@@ -17,7 +20,7 @@ const aimAtPoint = z
     request: z
       .string()
       .optional()
-      .describe('For "after reply": the first words of the request, without any that has a digit.'),
+      .describe('For a reply: the first words of the request, without any that has a digit.'),
     previous: z.string().optional().describe("Only if this was the pod's step before, as a search has saved it."),
     unsynced: z.array(z.string()).optional().describe('Only while just these files have unsynced writes.'),
     within: z.int().min(1).max(60).optional().describe('Wait up to this many seconds instead of one.'),
@@ -26,10 +29,10 @@ const aimAtPoint = z
   .refine(({ point, file }) => point !== 'after answer' || file === undefined, 'an answer has no "file"')
   .refine(({ point, file }) => point !== 'after line' || file === undefined, 'a line has no "file"')
   .refine(({ point, line }) => point === 'after line' || line === undefined, '"line" goes with "after line"')
-  .refine(({ point, file }) => point !== 'after reply' || file === undefined, 'a reply has no "file"')
+  .refine(({ point, file }) => !isAtReply(point) || file === undefined, 'a reply has no "file"')
   .refine(
-    ({ point, request }) => point === 'after reply' || request === undefined,
-    '"request" goes with "after reply"',
+    ({ point, request }) => isAtReply(point) || request === undefined,
+    '"request" goes with "before reply" or "after reply"',
   );
 
 export const faultAim = z
@@ -62,11 +65,12 @@ const phrases: Readonly<Record<Aim['point'], string>> = {
   'before sync': 'just before a sync of',
   'after answer': 'just after an answer that left changes unsynced',
   'after line': 'just after the line',
+  'before reply': 'just before it got the reply to',
   'after reply': 'just as it got the reply to',
 };
 
 export function describeAim({ point, file = 'a file', line = '…', request }: Aim): string {
-  if (point === 'after reply') return `${phrases[point]} ${request ? `"${request}"` : 'a request'}`;
+  if (isAtReply(point)) return `${phrases[point]} ${request ? `"${request}"` : 'a request'}`;
   if (point === 'after answer') return phrases[point];
   return `${phrases[point]} ${point === 'after line' ? `"${line}"` : file}`;
 }

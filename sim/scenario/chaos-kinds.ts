@@ -14,7 +14,7 @@ export const usualChaosKinds = [
 ] as const;
 
 /** Sound programs survive these too. A search draws them in runs of their own, if the scenario has a workload. */
-export const workloadChaosKinds = ['reply-crashes', 'reply-pauses', 'long-stops'] as const;
+export const workloadChaosKinds = ['lost-replies', 'reply-crashes', 'reply-pauses', 'long-stops'] as const;
 
 /** Sound programs may fail under these, so they are drawn only when asked for. */
 export const optionalChaosKinds = ['clock-jumps', 'full-disks', 'failing-disks', 'damaged-files'] as const;

@@ -29,8 +29,16 @@ export const faultActions = [
   'degrade',
   'hold',
   'damage',
+  'disconnect',
 ] as const;
 export type FaultAction = (typeof faultActions)[number];
+
+const programActions = ['hold', 'damage', 'disconnect'] as const;
+export type ProgramAction = (typeof programActions)[number];
+
+/** Whether it reaches into a simulated program, its files or its connections. */
+export const isProgramAction = (action: FaultAction): action is ProgramAction =>
+  programActions.some((each) => each === action);
 
 const notTarget =
   'expected "node NAME", "zone NAME", "group NAME", "leader", "random node", "random node of group NAME", ' +
@@ -128,6 +136,7 @@ const blowFields = z.strictObject({
   degrade: targets.describe('Make nodes, or all pods that match, work badly as "by" says.'),
   hold: targets.describe("Hold one thread of a pod's Linux program between two system calls."),
   damage: targets.describe("Change one byte of a file on a pod's volume."),
+  disconnect: targets.describe("Reset the connections that a pod's programs have opened."),
   by: degradation.optional(),
   where: faultPlace.optional().describe('For "hold" and "damage". By default the seed decides.'),
   inPlace: z
@@ -171,7 +180,7 @@ function readBlow(fault: z.output<typeof blowFields>): Blow | string {
     ...(direction !== 'both' && { direction }),
   };
   if (read.aim !== undefined && !takesAim(read))
-    return '"aim" goes with "crash" or "pause" of a pod, or "kill" of a node';
+    return '"aim" goes with "crash", "pause" or "disconnect" of a pod, or "kill" of a node';
   const pods = everyTargetOf(read).filter((each) => isPodTarget(each) && each !== printingPod);
   const [issue] = pods.flatMap((pod) => podTarget.safeParse(withoutAmount(pod)).error?.issues ?? []);
   return programsError(read) ?? podsError(read) ?? reachError(read) ?? issue?.message ?? read;
@@ -181,24 +190,26 @@ function readBlow(fault: z.output<typeof blowFields>): Blow | string {
 export const canAim = ({ action, targets: named }: Blow): boolean =>
   action === (named.some(isPodTarget) ? 'crash' : 'kill');
 
-/** The seed never aims a pause, but a scenario may. */
+/** The seed never aims a pause or a disconnect, but a scenario may. */
 const takesAim = (fault: Blow): boolean =>
-  canAim(fault) || (fault.action === 'pause' && fault.targets.some(isPodTarget));
+  canAim(fault) || (['pause', 'disconnect'].includes(fault.action) && fault.targets.some(isPodTarget));
 
 const everyTargetOf = ({ targets: near, apartFrom = [] }: Blow): string[] => [...near, ...apartFrom];
 
 /** Whether only simulated programs can get this fault. */
 export const needsPrograms = ({ action, inPlace }: Pick<Blow, 'action' | 'inPlace'>): boolean =>
-  inPlace === true || action === 'hold' || action === 'damage';
+  inPlace === true || isProgramAction(action);
 
 function programsError(fault: Blow): string | null {
   const { action, targets: named, forMs, inPlace, where } = fault;
   const hasPlace = action === 'hold' || action === 'damage';
   if (where !== undefined && !hasPlace) return '"where" goes with "hold" or "damage"';
-  if (hasPlace && !named.every(isPodTarget)) return `the target of "${action}" must be a pod`;
+  if (isProgramAction(action) && !named.every(isPodTarget)) return `the target of "${action}" must be a pod`;
   if (inPlace && !canAim(fault) && action !== 'shutdown')
     return '"inPlace" goes with "kill" of a node, "crash" of a pod, or "shutdown"';
   if (action === 'damage') return forMs === null ? null : '"for" does not apply to "damage", which stays';
+  if (action === 'disconnect')
+    return forMs === null ? null : '"for" does not apply to "disconnect"; to keep a pod cut off, use "isolate"';
   return needsPrograms(fault) && forMs === null ? 'say how long it lasts, with "for"' : null;
 }
 

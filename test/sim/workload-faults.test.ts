@@ -53,6 +53,48 @@ test('a crash just as a reply arrives loses a job that was popped, and the saved
   assert.equal(failed(await run(queue('', 'reply-crashes', 4))), []);
 });
 
+test('a lost reply loses a job that was popped, restarts nothing, and repeats', async () => {
+  const scenario = queue('pops', 'lost-replies', 4);
+  const starts = [];
+  const onCluster = ({ events }) => events.on('activity', ({ kind }) => kind === 'start' && starts.push(kind));
+  const result = await runLoaded(await loadScenario(scenario), { onCluster });
+  assert.equal([failed(result), starts.length, result.faults.length], [['workload: no value is lost'], 2, 4]);
+  const { story } = result.expectations.find(({ passed }) => !passed);
+  assert.match(
+    story.map(({ text }) => text).join('\n'),
+    /FAULT disconnect pod worker.* just before it got the reply to "GET take HTTP"/,
+  );
+  assert.is((await run(withDrawnFaults(scenario, result))).trace, result.trace);
+  assert.equal(failed(await run(queue('', 'lost-replies', 4))), []);
+});
+
+test('a disconnect spares the connections that a pod has accepted, and says so', async () => {
+  const { chaos: _chaos, ...scenario } = queue('', 'lost-replies', 0);
+  const { faults, warnings } = await run({
+    ...scenario,
+    duration: '3s',
+    faults: [{ at: '1s', disconnect: 'pod broker' }],
+  });
+  assert.equal(
+    [faults, warnings],
+    [[], ['there was no running pod broker with an open connection to disconnect at 1 s']],
+  );
+});
+
+test('the load is light while nothing arrives, and then comes back', async () => {
+  const { chaos: _chaos, ...scenario } = queue('', 'lost-replies', 0);
+  const faults = [{ at: '2s', crash: 'pod broker', inPlace: true, for: '60s', aim: 'none' }];
+  const callsAt = [];
+  const onCluster = ({ events, nowMs }) =>
+    events.on('activity', ({ kind, socket }) => kind === 'close' && socket.end.isOutside && callsAt.push(nowMs()));
+  const result = await runLoaded(await loadScenario({ ...scenario, duration: '100s', faults }), { onCluster });
+  const perSecond = (from, to) =>
+    callsAt.filter((ms) => ms - callsAt[0] >= from * 1000 && ms - callsAt[0] < to * 1000).length / (to - from);
+  assert.equal(failed(result), []);
+  assert.ok(perSecond(30, 60) > 0.2 && perSecond(30, 60) < 2.5, `${perSecond(30, 60)} during the outage`);
+  assert.ok(perSecond(70, 100) > 4, `${perSecond(70, 100)} after it`);
+});
+
 test('a pause at a reply comes before the client can act, and repeats too', async () => {
   const scenario = queue('', 'reply-pauses', 1);
   const requests = [];
@@ -85,8 +127,15 @@ test("a dense run has none of the scenario's faults, and comes first for a regis
   const [first] = await movesOf(register);
   const { dense, faults, chaos } = scenarioOf(register, [first], calm);
   assert.equal([first.kind, dense, faults, chaos.faults], ['dense load', true, [], 0]);
-  const early = (await movesOf(shelf(''))).slice(0, 5).map(({ kind }) => kind);
-  assert.equal(early, ['crashes', 'crashes at replies', 'long stops', 'dense load', 'pauses at replies']);
+  const early = (await movesOf(shelf(''))).slice(0, 6).map(({ kind }) => kind);
+  assert.equal(early, [
+    'crashes',
+    'lost replies',
+    'crashes at replies',
+    'long stops',
+    'dense load with delays',
+    'pauses at replies',
+  ]);
   const alone = chaosMoves(await loadScenario(shelf('')), await run(shelf('')), { also: [] });
   assert.not(alone.some(({ kind }) => kind.includes('replies')));
 });

@@ -33,6 +33,8 @@ export interface Network {
   ownerOf(ip: string, asker: Endpoint): Endpoint | undefined;
   /** `done` gets an error code or null, and is never called from inside this call. */
   connect(socket: Socket, wanted: Address, ownPort: number, done: (error: string | null) => void): void;
+  /** Resets the connections that this pod has opened to others, and returns their number. What is on its way is lost. */
+  disconnect(podUid: string): number;
 }
 
 /** Linux gives up after two minutes. */
@@ -45,6 +47,8 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
   const acceptForApi = createApiServer(kernel);
   const listeners = new PortTable<Listener>(!kernel.outcomes.followsRelease08);
   const nodeServers = new Map<number, NodeServer>();
+  /** The client's end of each open connection between two addresses. */
+  const clients = new Set<Socket>();
 
   function nodeListener(end: Endpoint, port: number): Listener | undefined {
     const server = nodeServers.get(port);
@@ -76,6 +80,21 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
   function track(socket: Socket, otherIp: string): void {
     const abort = (): void => void after(0, () => socket.abort('ECONNABORTED'));
     socket.onClose = socket.end.machine.podNetwork.connect(otherIp, abort).close;
+  }
+
+  function remember(client: Socket): void {
+    const { onClose } = client;
+    clients.add(client);
+    client.onClose = (): void => {
+      clients.delete(client);
+      onClose();
+    };
+  }
+
+  function disconnect(podUid: string): number {
+    const own = [...clients].filter(({ end }) => end.pod === podUid);
+    for (const socket of own.flatMap((client) => [client, client.peer])) socket?.abort('ECONNRESET');
+    return own.length;
   }
 
   function isRefusedAtOnce({ machine }: Endpoint, ip: string): boolean {
@@ -137,6 +156,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
       }
       const to = ownerNow();
       const outcome = to && shakeHands(socket, to, address as Address, client, wanted.ip);
+      if (outcome === null && to?.ip !== from.ip) remember(socket);
       if (outcome !== undefined) return done(outcome);
       const { ip } = to ?? (address === 'dropped' ? wanted : address);
       if (count === 0) kernel.watcher?.onActivity({ kind: 'stall', socket, ip, node: to?.node });
@@ -153,6 +173,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
 
   return {
     connect,
+    disconnect,
     ownerOf,
     serveOnNodes: (port, server) => void nodeServers.set(port, server),
     listen: (listener, port) => listeners.bind(listener.end.ip, { ip: listener.ip, port }, listener),

@@ -4,6 +4,7 @@ import { usualChaosKinds } from '../chaos-kinds.ts';
 import type { ChaosKind, OptionalChaosKind } from '../chaos-kinds.ts';
 import { scenarioLimits } from '../limits.ts';
 import type { Scenario } from '../load.ts';
+import { isReplyKind } from '../runner/chaos/draw.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import { outageFields } from '../schema.ts';
 import type { ScenarioInput } from '../schema.ts';
@@ -19,6 +20,8 @@ interface Mix {
   readonly kinds: readonly ChaosKind[];
   /** By default. Faults that last take more time. */
   readonly faults: number;
+  /** The workload's load is dense, and the run short. */
+  readonly isDense?: true;
 }
 
 export type ChaosTitle =
@@ -27,10 +30,12 @@ export type ChaosTitle =
   | 'crashes'
   | 'partitions'
   | 'long partitions'
+  | 'lost replies'
   | 'crashes at replies'
   | 'pauses at replies'
   | 'long stops'
   | 'dense load'
+  | 'dense load with delays'
   | 'no faults';
 
 const mixed: Mix = {
@@ -52,24 +57,35 @@ const mixes: readonly Mix[] = [mixed, powerCuts, crashes, partitions, mixed, pow
 /** Programs that write no files have little to lose in a power cut, but they may act on a lease that has run out. */
 const mixesWithoutFiles: readonly Mix[] = [partitions, partitions, mixed, partitions, crashes, longPartitions];
 
+const lostReplies: Mix = { title: 'lost replies', kinds: ['lost-replies'], faults: 20 };
 const replyCrashes: Mix = { title: 'crashes at replies', kinds: ['reply-crashes'], faults: 16 };
 const replyPauses: Mix = { title: 'pauses at replies', kinds: ['reply-pauses'], faults: 8 };
 /** It ends once each service has had its stop. */
 const longStops: Mix = { title: 'long stops', kinds: ['long-stops'], faults: 12 };
 /** A bug of concurrency needs no fault, and faults would only thin out the load. */
-const denseLoad: Mix = { title: 'dense load', kinds: [], faults: 0 };
+const denseLoad: Mix = { title: 'dense load', kinds: [], faults: 0, isDense: true };
+/** While a server is slow, its callers overlap, give up and follow each other on one connection. */
+const denseDelays: Mix = {
+  title: 'dense load with delays',
+  kinds: ['pauses', 'bad-networks', 'slow-disks'],
+  faults: 8,
+  isDense: true,
+};
 const denseSeconds = 8;
 /** A violation doesn't end a workload's run. With fewer faults, every mix has had its turn within minutes. */
 const shortened = (mix: Mix): Mix => ({ ...mix, faults: mix.faults / 2 });
 const mixesOfValues: readonly Mix[] = [
   shortened(crashes),
+  lostReplies,
   replyCrashes,
   longStops,
-  denseLoad,
+  denseDelays,
   replyPauses,
   shortened(powerCuts),
+  denseLoad,
   shortened(mixed),
   partitions,
+  denseDelays,
   replyCrashes,
   replyPauses,
   shortened(powerCuts),
@@ -86,9 +102,7 @@ export const isChaos = ({ kind }: Move): boolean =>
 
 function mixesFor({ workload, testTemplate }: Scenario, calm: ScenarioResult): readonly Mix[] {
   if (workload !== undefined) {
-    const fitting = mixesOfValues.filter(
-      (mix) => calm.hasReplies !== false || (mix !== replyCrashes && mix !== replyPauses),
-    );
+    const fitting = mixesOfValues.filter(({ kinds }) => calm.hasReplies !== false || !kinds.some(isReplyKind));
     // Transactions and registers are mostly about concurrency.
     return workload.kind === 'values' ? fitting : fitting.flatMap((mix) => (mix === denseLoad ? [] : [denseLoad, mix]));
   }
@@ -103,13 +117,13 @@ export function chaosMoves(scenario: Scenario, calm: ScenarioResult, { faultsMax
   return Array.from({ length: scenarioLimits.chaosRunsMax }, (_, index): Move => {
     const seed = calm.seed + index + 1;
     const timing = { atSeconds: 0, forSeconds: 0, aftermathSeconds: 0 };
-    const mix = turns[index % turns.length] as Mix;
-    if (mix === denseLoad || (faultsMax === 0 && scenario.workload !== undefined))
+    const mix = faultsMax === 0 && scenario.workload !== undefined ? denseLoad : (turns[index % turns.length] as Mix);
+    if (mix.isDense)
       return {
-        kind: denseLoad.title,
+        kind: mix.title,
         ...timing,
         aftermathSeconds: runSecondsMin,
-        addTo: (given) => ({ ...forDenseRun(given), seed }),
+        addTo: (given) => ({ ...forDenseRun(given, mix, faultsMax), seed }),
       };
     if (faultsMax === 0) return { kind: 'no faults', ...timing, addTo: (given) => ({ ...given, seed }) };
     const chaos = {
@@ -147,11 +161,15 @@ function forLongRun(given: ScenarioInput, seconds: number, chaos: NonNullable<Sc
 }
 
 /** It is too short for the scenario's own faults and steps, and so for what they are expected to bring about. */
-function forDenseRun(given: ScenarioInput): ScenarioInput {
+function forDenseRun(given: ScenarioInput, { faults, kinds }: Mix, faultsMax = faults): ScenarioInput {
   const expect = (given.expect ?? []).flatMap(({ neverPrints, pod, after }) =>
     neverPrints === undefined || after !== undefined ? [] : { neverPrints, ...(pod && { pod }) },
   );
-  const chaos = { faults: 0, atLeast: `${denseSeconds}s` };
+  const chaos = {
+    faults: Math.min(faults, faultsMax),
+    ...(faults > 0 && { kinds: [...kinds] }),
+    atLeast: `${denseSeconds}s`,
+  };
   return { ...given, dense: true, chaos, faults: [], changes: [], expect, untilSettled: false, untilViolation: true };
 }
 

@@ -13,7 +13,7 @@ import type { Kernel } from '../../programs/kernel/kernel.ts';
 import type { SimPods } from '../../world/pods.ts';
 import type { Shortage } from '../../world/ports/pressure.ts';
 import type { Degradation } from '../degradation.ts';
-import type { Blow, FaultAction } from '../faults.ts';
+import type { Blow, FaultAction, ProgramAction } from '../faults.ts';
 import type { ClusterSpec } from '../load.ts';
 import type { Manifest } from '../manifests.ts';
 import type { ScenarioNode } from '../nodes.ts';
@@ -73,7 +73,7 @@ export interface AnyCluster {
   leader(): { readonly name: string } | undefined;
 }
 
-export type NodeAction = Exclude<FaultAction, 'drain' | 'hold' | 'damage'>;
+export type NodeAction = Exclude<FaultAction, 'drain' | ProgramAction>;
 
 /** The machines under the nodes, by the nodes' names. */
 export interface Hosts {

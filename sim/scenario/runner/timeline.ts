@@ -1,7 +1,7 @@
 // Plays a scenario's faults and changes, from now until its duration is over.
 
 import { stopFaultsVariable } from '../../world/antithesis/environment.ts';
-import { drawForStep, expandEach } from '../faults.ts';
+import { drawForStep, expandEach, isProgramAction } from '../faults.ts';
 import type { Blow, TimedFault } from '../faults.ts';
 import type { Scenario } from '../load.ts';
 import { isPodTarget, withoutAmount } from '../pod-target.ts';
@@ -127,10 +127,10 @@ export async function playTimeline(
 
   function begin(blow: Blow, atMs = elapsedMs(), hit?: Hit): void {
     if (!mayBegin()) return;
-    if (blow.action === 'hold' || blow.action === 'damage') return programFaults.begin(blow);
     const earlier = faults.length;
     const at = toExactSeconds(elapsedMs());
-    strike(blow, atMs);
+    if (isProgramAction(blow.action)) programFaults.begin(blow);
+    else strike(blow, atMs);
     for (const fault of faults.slice(earlier)) beginnings.set(fault, at);
     for (const fault of faults.slice(earlier)) sources.set(Object.assign(fault, hit), blow.source);
   }

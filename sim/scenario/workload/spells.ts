@@ -39,6 +39,9 @@ export function drawSpell(isDense: boolean, random: Random): Spell {
   };
 }
 
+/** Enough to notice the end of an outage. Calls that fail cost as much to simulate as others, and show little. */
+export const thinnedOut = (spell: Spell): Spell => ({ ...spell, perSecond: 2, burst: 1 });
+
 /** Each doubling from 1 ms to 32 ms is equally likely. */
 export function timeoutOf({ timeoutMs }: Spell, random: Random): number {
   if (timeoutMs !== null) return timeoutMs;

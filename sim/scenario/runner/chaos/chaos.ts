@@ -15,6 +15,7 @@ import type { ChaosResult } from '../result.ts';
 import { toSeconds } from '../result.ts';
 import { findPod } from '../select.ts';
 import type { ChaosSetting, FaultPlayer, Stage } from '../stage.ts';
+import { isReplyKind } from './draw.ts';
 import { Progress } from './progress.ts';
 import { Rarity } from './rarity.ts';
 import { Script } from './script.ts';
@@ -45,8 +46,6 @@ const savedAftermathMs = 10_000;
 /** Of a workload's `within`, for a new value. A run that waits longer has time for few faults anyway. */
 const arrivalMsMax = 60_000;
 
-const isAtReplies = (kind: ChaosKind): boolean => kind === 'reply-crashes' || kind === 'reply-pauses';
-
 export class ChaosPlayer implements FaultPlayer {
   readonly #cluster: Cluster;
   readonly #scenario: Scenario;
@@ -74,7 +73,7 @@ export class ChaosPlayer implements FaultPlayer {
     this.#stage = stage;
     this.#setting = setting;
     this.#random = createRandom(hash32(cluster.spec.seed, hashText('chaos')));
-    this.#script = new Script(cluster, stage, this.#chaos.kinds.some(isAtReplies));
+    this.#script = new Script(cluster, stage, this.#chaos.kinds.some(isReplyKind));
     this.#progress = new Progress(cluster, moments);
     this.#patienceMs = resumeMsMax + Math.min(cluster.nowMs(), scenarioLimits.programStartMsMax);
     moments.listeners.add((moment) => {

@@ -15,7 +15,16 @@ export interface DrawnFault {
 
 /** The kinds that need more than this module knows are drawn elsewhere. */
 export type PlainKind = Exclude<ChaosKind, 'holds' | 'damaged-files' | ReplyKind | 'long-stops'>;
-export type ReplyKind = 'reply-crashes' | 'reply-pauses';
+
+/** The kinds that strike a client, each with its moment. */
+export const replyPoints = {
+  'lost-replies': 'before reply',
+  'reply-crashes': 'after reply',
+  'reply-pauses': 'after reply',
+} as const;
+export type ReplyKind = keyof typeof replyPoints;
+
+export const isReplyKind = (kind: ChaosKind): kind is ReplyKind => kind in replyPoints;
 
 /** One stop in this many goes through the kubelet, with its silence, its back-off and its failover. */
 const ordinaryOdds = 12;
@@ -48,6 +57,7 @@ export function candidatesFor(kind: ChaosKind, targets: Targets): readonly Targe
       return targets.mortal.filter(({ canRestartInPlace }) => canRestartInPlace);
     case 'pauses':
     case 'holds':
+    case 'lost-replies':
     case 'reply-pauses':
       return targets.victims;
     case 'partitions':
@@ -119,6 +129,7 @@ export function drawFault(kind: PlainKind, first: Target, targets: Targets, rand
 
 /** A pause should outlast a lease, and most leases last from a few seconds to half a minute. */
 export function drawFaultAtReply(kind: ReplyKind, client: Target, random: Random): DrawnFault {
+  if (kind === 'lost-replies') return { fault: { disconnect: client.name }, victims: [client] };
   if (kind === 'reply-crashes') return crash([client], timeText(drawLengthMs(25, 4, random)), false);
   return { fault: { pause: client.name, for: timeText(drawLengthMs(5_000, 3, random)) }, victims: [client] };
 }

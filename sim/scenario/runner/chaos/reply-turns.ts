@@ -3,6 +3,7 @@
 
 import { scenarioLimits } from '../../limits.ts';
 import type { Moment } from '../faults/moments.ts';
+import type { ReplyKind } from './draw.ts';
 import { serviceOf } from './targets.ts';
 import type { Target } from './targets.ts';
 
@@ -13,8 +14,8 @@ export class ReplyTurns {
   readonly #strikes = new Map<string, number>();
 
   /** It counts the strike if it says yes. The same request is of another kind after another request. */
-  takes(target: Target, { shape, previous }: Moment, waitedMs: number): boolean {
-    const kind = [serviceOf(target.pod), previous, shape].join('\n');
+  takes(fault: ReplyKind, target: Target, { shape, previous }: Moment, waitedMs: number): boolean {
+    const kind = [fault, serviceOf(target.pod), previous, shape].join('\n');
     const strikes = this.#strikes.get(kind) ?? 0;
     if (waitedMs < strikes * patienceMs) return false;
     if (strikes > 0 || this.#strikes.size < scenarioLimits.eventKindsMax) this.#strikes.set(kind, strikes + 1);

@@ -17,7 +17,9 @@ import {
   drawLengthMs,
   drawLongStop,
   drawTarget,
+  isReplyKind,
   pickWeighted,
+  replyPoints,
   timeText,
 } from './draw.ts';
 import type { DrawnFault, PlainKind, ReplyKind } from './draw.ts';
@@ -56,6 +58,7 @@ const kindWeights: Readonly<Record<ChaosKind, number>> = {
   'long-partitions': 2,
   'bad-networks': 1,
   'slow-disks': 1,
+  'lost-replies': 4,
   'reply-crashes': 4,
   'reply-pauses': 2,
   'long-stops': 1,
@@ -79,7 +82,7 @@ const lullPatienceMs = 6_000;
 
 export class Striker {
   readonly #parts: StrikerParts;
-  readonly #replyTurns = { 'reply-crashes': new ReplyTurns(), 'reply-pauses': new ReplyTurns() };
+  readonly #replyTurns = new ReplyTurns();
   /** The services that have had their long stop. */
   readonly #stopped = new Set<string>();
 
@@ -110,7 +113,7 @@ export class Striker {
   /** Resolves once the fault has begun, to its victims. There are none if it found nothing to strike. */
   async strike(kind: ChaosKind, timing: Timing, targets: Targets): Promise<readonly Target[]> {
     const { random } = this.#parts;
-    if (kind === 'reply-crashes' || kind === 'reply-pauses') return this.#strikeAtReply(kind, targets);
+    if (isReplyKind(kind)) return this.#strikeAtReply(kind, targets);
     if (kind === 'long-stops') return this.#stopForLong(targets);
     const first = drawTarget(candidatesFor(kind, targets), random);
     if (kind === 'holds') return this.#hold([first], drawLengthMs(60, 4, random));
@@ -186,8 +189,8 @@ export class Striker {
     return new Promise((resolve) => {
       const listener = (moment: Moment): boolean => {
         const client = candidates.find(({ uid }) => uid === moment.pod.uid);
-        if (client === undefined || !this.#replyTurns[kind].takes(client, moment, cluster.nowMs() - startMs))
-          return false;
+        if (client === undefined || moment.point !== replyPoints[kind]) return false;
+        if (!this.#replyTurns.takes(kind, client, moment, cluster.nowMs() - startMs)) return false;
         moments.replyListeners.delete(listener);
         cancel();
         const aim = { ...aimAtStep(moment), previous: moment.previous, within: replyPatienceSeconds };

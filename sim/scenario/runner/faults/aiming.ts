@@ -4,7 +4,7 @@ import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import type { CrashPoint } from '../../../programs/kernel/crash-points.ts';
 import { programLimits } from '../../../programs/limits.ts';
-import { describeAim } from '../../aim.ts';
+import { describeAim, isAtReply } from '../../aim.ts';
 import type { Aim, PassedPoint } from '../../aim.ts';
 import { canAim } from '../../faults.ts';
 import type { Blow, FaultResult, TimedFault } from '../../faults.ts';
@@ -76,7 +76,7 @@ export function createAiming(cluster: AnyCluster, timeline: Timeline): Aiming {
     const blow = { ...given, targets: victims.targets };
     const since = toSeconds(elapsedMs());
     const matches = momentMatcher(aim);
-    const listeners = aim.point === 'after reply' ? timeline.moments.replyListeners : timeline.moments.listeners;
+    const listeners = isAtReply(aim.point) ? timeline.moments.replyListeners : timeline.moments.listeners;
     let skipsLeft = aim.skip ?? 0;
 
     function listener(moment: Moment): boolean {

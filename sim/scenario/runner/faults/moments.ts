@@ -4,6 +4,7 @@
 import { RE2JS } from 're2js';
 import type { PodIdentity } from '../../../../cluster/ports.ts';
 import type { Activity } from '../../../programs/kernel/activity.ts';
+import { isAtReply } from '../../aim.ts';
 import type { Aim } from '../../aim.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { watchReplies } from './replies.ts';
@@ -99,7 +100,7 @@ export function watchMoments({ kernel, pods, events }: AnyCluster): Moments {
   const hasReplies = watchReplies(kernel, events, {
     isWanted: () => replyListeners.size > 0,
     onReply(reply) {
-      for (const listener of replyListeners) listener({ ...reply, point: 'after reply', path: '', unsynced: [] });
+      for (const listener of replyListeners) listener({ ...reply, path: '', unsynced: [] });
     },
   });
   return { listeners, replyListeners, hasReplies };
@@ -131,6 +132,6 @@ export function momentMatcher({
 /** The aim that waits for a step like this one, whatever its circumstances. */
 export function aimAtStep({ point, shape }: Pick<Moment, 'point' | 'shape'>): Aim {
   if (point === 'after answer') return { point };
-  if (point === 'after reply') return { point, request: shape };
+  if (isAtReply(point)) return { point, request: shape };
   return point === 'after line' ? { point, line: shape } : { point, file: shape };
 }

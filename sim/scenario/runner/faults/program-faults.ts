@@ -1,4 +1,5 @@
-// Carries out the faults `hold` and `damage`, which reach into a simulated program and its files.
+// Carries out the faults `hold`, `damage` and `disconnect`, which reach into a simulated program, its files and its
+// connections.
 
 import { constants } from 'node:fs';
 import type { Pod } from '../../../../cluster/objects/types.ts';
@@ -8,10 +9,11 @@ import { drawSteps } from '../../../programs/kernel/holds.ts';
 import type { HeldThread } from '../../../programs/kernel/holds.ts';
 import type { Inode, Volume } from '../../../programs/kernel/volume.ts';
 import { programLimits } from '../../../programs/limits.ts';
-import type { Blow, FaultPlace, FaultResult } from '../../faults.ts';
+import type { Blow, FaultAction, FaultPlace, FaultResult } from '../../faults.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { findPods } from '../pod-faults.ts';
 import { toSeconds } from '../result.ts';
+import { counted } from '../explain/phrases.ts';
 import { titleOf } from './strike.ts';
 
 interface VolumeFile {
@@ -32,6 +34,12 @@ export interface ProgramFaults {
   /** With `onHeld`, a hold that no thread reaches gets no warning. */
   begin(blow: Blow, onHeld?: (held: HeldThread) => void): void;
 }
+
+const needs: Partial<Record<FaultAction, string>> = {
+  hold: 'whose functions are known',
+  damage: 'with such a file',
+  disconnect: 'with an open connection',
+};
 
 export function describeHold({ thread, forMs, place, caller }: HeldThread): string {
   const isSameFile = caller.slice(caller.lastIndexOf(' in ')) === place.slice(place.lastIndexOf(' in '));
@@ -76,6 +84,11 @@ export function createProgramFaults(
   }
 
   function beginOn(blow: Blow, pod: Pod, onHeld?: (held: HeldThread) => void): boolean {
+    if (blow.action === 'disconnect') {
+      const count = kernel?.disconnect(pod.metadata.uid) ?? 0;
+      if (count > 0) report(blow, pod, counted(count, 'connection'), 0);
+      return count > 0;
+    }
     const random = createRandom(hash32(cluster.spec.seed, Math.round(elapsedMs()), hashText(pod.metadata.uid)));
     if (blow.action === 'hold') {
       const place = kernel?.holds.drawFunction(pod.metadata.uid, random);
@@ -95,7 +108,7 @@ export function createProgramFaults(
         .flat()
         .filter((pod) => beginOn(blow, pod, onHeld));
       if (struck.length > 0 || onHeld !== undefined) return;
-      const lack = blow.action === 'hold' ? 'whose functions are known' : 'with such a file';
+      const lack = needs[blow.action];
       const target = blow.targets.join(', ');
       noteMiss(`there was no running ${target} ${lack} to ${blow.action} at ${toSeconds(elapsedMs())} s`, target);
     },

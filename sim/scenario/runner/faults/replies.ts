@@ -1,5 +1,5 @@
-// Notices when a reply reaches a program that is a client. The server has then done what was asked, such as handing
-// out a job or a lock, and the client has yet to act on it.
+// Notices when a reply sets out for a program that is a client, and when it arrives. The server has then done what was
+// asked, such as handing out a job or a lock, and the client has yet to act on it.
 
 import type { PodIdentity } from '../../../../cluster/ports.ts';
 import type { Kernel } from '../../../programs/kernel/kernel.ts';
@@ -8,8 +8,19 @@ import type { AnyCluster } from '../any-cluster.ts';
 
 export interface ReplyWatcher {
   isWanted(): boolean;
-  /** Called before the program can read it. `shape` names its request, and `previous` the one before. */
-  onReply(reply: { pod: PodIdentity; node: string; shape: string; previous: string }): void;
+  /** Both points come before the program can read it. */
+  onReply(reply: Reply): void;
+}
+
+interface Reply {
+  readonly point: 'before reply' | 'after reply';
+  /** The client. */
+  readonly pod: PodIdentity;
+  readonly node: string;
+  /** The name of its request. */
+  readonly shape: string;
+  /** The name of the connection's request before. */
+  readonly previous: string;
 }
 
 /** The beginnings of a connection's last two requests. */
@@ -27,24 +38,33 @@ const tlsApplicationData = '\x17\x03\x03';
 export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watcher: ReplyWatcher): () => boolean {
   let hasClients = false;
   const bySocket = new WeakMap<Socket, Requests>();
+
+  function notify(point: Reply['point'], { end }: Socket, { last, previous }: Requests): void {
+    const client = watcher.isWanted() && kernel.programs().find(({ pod }) => pod.metadata.uid === end.pod);
+    if (!client) return;
+    const { uid, namespace = '', name } = client.pod.metadata;
+    const names = { shape: nameOfRequest(last), previous: nameOfRequest(previous) };
+    watcher.onReply({ point, pod: { uid, namespace, name }, node: end.node, ...names });
+  }
+
   events.on('activity', (activity) => {
-    if ((activity.kind !== 'send' && activity.kind !== 'receive') || !activity.socket.isClient) return;
-    const { socket, data } = activity;
-    if (socket.end.isOutside || socket.end.isKubelet) return;
-    const requests = bySocket.get(socket) ?? { last: '', previous: '', isAnswered: true };
-    bySocket.set(socket, requests);
-    if (activity.kind === 'send' && requests.isAnswered) {
+    if (activity.kind !== 'send' && activity.kind !== 'receive') return;
+    const { kind, socket, data } = activity;
+    const client = socket.isClient ? socket : socket.peer;
+    if (client?.state !== 'open' || client.end.isOutside || client.end.isKubelet) return;
+    const requests = bySocket.get(client) ?? { last: '', previous: '', isAnswered: true };
+    bySocket.set(client, requests);
+    if (socket !== client) {
+      if (kind === 'send' && socket.end.ip !== client.end.ip) notify('before reply', client, requests);
+    } else if (kind === 'receive') {
+      requests.isAnswered = true;
+      hasClients = true;
+      notify('after reply', client, requests);
+    } else if (requests.isAnswered) {
+      requests.isAnswered = false;
       requests.previous = requests.last;
       requests.last = Buffer.from(data.subarray(0, requestBytesKept)).toString('latin1');
     }
-    requests.isAnswered = activity.kind === 'receive';
-    hasClients ||= requests.isAnswered;
-    if (!requests.isAnswered || !watcher.isWanted()) return;
-    const client = kernel.programs().find(({ pod }) => pod.metadata.uid === socket.end.pod);
-    if (client === undefined) return;
-    const { uid, namespace = '', name } = client.pod.metadata;
-    const names = { shape: nameOfRequest(requests.last), previous: nameOfRequest(requests.previous) };
-    watcher.onReply({ pod: { uid, namespace, name }, node: socket.end.node, ...names });
   });
   return () => hasClients;
 }

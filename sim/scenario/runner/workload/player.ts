@@ -9,7 +9,7 @@ import type { FaultResult } from '../../faults.ts';
 import { scenarioLimits } from '../../limits.ts';
 import { keyName, namesMax, valueName } from '../../workload/history.ts';
 import type { Anomaly } from '../../workload/history.ts';
-import { drawSpell, firstSpell } from '../../workload/spells.ts';
+import { drawSpell, firstSpell, thinnedOut } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
 import type { Workload } from '../../workload/workload.ts';
 import { clientsName } from '../calls/reach.ts';
@@ -36,6 +36,8 @@ const drivers = { values: ValuesDriver, transactions: TransactionsDriver, regist
 const loadNamesMax = namesMax - 1_000;
 /** The calls of a burst begin up to this far apart. */
 const burstSpreadUs = 3_000;
+/** After so many operations in which no value has arrived, the load is light until one does. */
+const fruitlessStepsMax = 50;
 const retryPauseMs = { least: 100, most: 10_000 };
 
 /** Create it before the applications start. */
@@ -60,6 +62,7 @@ class Player implements WorkloadPlayer {
   /** Of the load alone. */
   readonly #load = { startMs: Infinity, endMs: Infinity, steps: 0, arrivals: 0 };
   readonly #stalls: Anomaly[] = [];
+  #stepsSinceArrival = 0;
   #hasFinished = false;
 
   constructor(cluster: Cluster, workload: Workload, isDense: boolean) {
@@ -131,6 +134,7 @@ class Player implements WorkloadPlayer {
       newKey: () => keyName((this.#names.keys += 1)),
       newValue: () => valueName((this.#names.values += 1)),
       noteArrival: (sentMs) => {
+        this.#stepsSinceArrival = 0;
         this.lastArrivalSentMs = Math.max(this.lastArrivalSentMs, sentMs);
         if (sentMs >= this.#load.startMs && sentMs < this.#load.endMs) this.#load.arrivals += 1;
       },
@@ -155,8 +159,11 @@ class Player implements WorkloadPlayer {
       const endMs = nowMs() + spell.lengthMs;
       if (spell.perSecond === 0) await sleep(spell.lengthMs);
       while (nowMs() < endMs && this.#mayGoOn()) {
-        for (let count = 0; count < spell.burst; count += 1) loop.spawn(this.#step(spell));
-        const meanMs = (1_000 * spell.burst) / spell.perSecond;
+        const { burst, perSecond } = this.#stepsSinceArrival > fruitlessStepsMax ? thinnedOut(spell) : spell;
+        // Calls that give up early are not meant to arrive.
+        if (spell.timeoutMs !== null && !this.#isDense) this.#stepsSinceArrival += burst;
+        for (let count = 0; count < burst; count += 1) loop.spawn(this.#step(spell));
+        const meanMs = (1_000 * burst) / perSecond;
         await sleep((meanMs * random.between(50, 150)) / 100);
       }
     }

@@ -35,8 +35,11 @@ interface Pacing {
 /** Rows that are new to the database take other paths through it than old ones, so keys are soon replaced. */
 const groupSize = 12;
 const stepsMax = 4;
-/** Computing takes no simulated time. Without pauses, a transaction would seldom outlast another's commit. */
-const pausesMs = [0, 0, 2, 10, 30];
+/**
+ * Each transaction draws the longest pause between its steps. Computing takes no simulated time, and many anomalies
+ * need one slow transaction during which several quick ones begin and commit.
+ */
+const pausesMsMax = [0, 0, 0, 5, 30, 100];
 const unhurried: Pacing = { timeoutMs: () => patientMs, pauseMs: () => 0 };
 const rereadMs = 2_000;
 
@@ -87,7 +90,8 @@ export class TransactionsDriver implements Driver {
     }));
     // If every call were impatient, hardly any transaction would get as far as its commit.
     const timeoutMs = (): number => (random.chance(1, stepsMax) ? timeoutOf(spell, random) : patientMs);
-    await this.#transact(group, plan, { timeoutMs, pauseMs: () => oneOf(pausesMs, random) });
+    const pauseMsMax = oneOf(pausesMsMax, random);
+    await this.#transact(group, plan, { timeoutMs, pauseMs: () => random.between(0, pauseMsMax) });
   }
 
   /** Only a read of its keys tells in which order a group's last transactions wrote, and which of them committed. */
