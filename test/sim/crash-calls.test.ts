@@ -30,6 +30,20 @@ onLinux('a response may end the lines of its head without a carriage return', as
   assert.is(found.obstacle, undefined);
 });
 
+onLinux('the first look waits for an application that sets itself up at its first request', async () => {
+  const lazy = 'app: [ -e /data/ready ] || { mkdir /lock && sleep 30 && : >/data/ready && sync; }';
+  const found = await search(app(':', { steps: ['app: test -e /data/ready && echo a >/data/a'], looks: [lazy] }), {
+    triesMax: 1,
+  });
+  assert.is(found.obstacle, undefined);
+});
+
+onLinux('a look is asked again while the application is still starting after a restart', async () => {
+  const start = '[ -e /data/a ] || : >/up; (sleep 12; : >/up) & :';
+  const use = { steps: ['app: echo a >/data/a; sync'], looks: ['app: test -e /up && echo /data/*'] };
+  assert.is((await search(app(start, use), { triesMax: 1 })).obstacle, undefined);
+});
+
 /** Its sessions are in memory, and adding needs both the cookie and the token. */
 const server = `
 import json, os, http.server

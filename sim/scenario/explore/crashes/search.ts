@@ -455,7 +455,8 @@ export class CrashSearch implements RunSource {
     if (listed === 0)
       this.#obstacle = "no service writes to a volume; give it one, or use it with --step 'SERVICE: COMMAND'";
     else if (trials.count === trials.unjudged)
-      this.#obstacle = trials.firstObstacle ?? 'the time ran out after the runs without a crash; raise --budget';
+      this.#obstacle =
+        trials.firstObstacle ?? `the time ran out after the runs without a crash; raise ${this.#budgetFlag()}`;
     if (this.#obstacle !== undefined || groups.length > 0 || !this.#setup.isAlone) return;
     const actual = `${trials.count} were tried, which ${coverageText(this.#coverage as CoverageAccount)}`;
     const result = plainResult(trials.course, { expected: property, actual, passed: true });

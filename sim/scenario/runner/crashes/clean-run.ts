@@ -35,7 +35,10 @@ export function withCleanRun<T>(setup: SessionSetup, work: (session: Session) =>
 }
 
 /** For a step or a look that has failed: the message, with what the services have said. */
-export async function withComplaint(session: Session, message: string): Promise<BadInput> {
+export async function withComplaint(session: Session, failure: string): Promise<BadInput> {
+  const { leftOut } = session.host.project;
+  const message =
+    leftOut.length === 0 ? failure : `${failure}\nOnly images run in a crash test, so it lacks ${leftOut.join(', ')}.`;
   // A server may log a request only after its answer.
   await session.host.sleep(crashLimits.steadyMs);
   const complaint = session.complaint();

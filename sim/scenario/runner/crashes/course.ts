@@ -347,6 +347,9 @@ async function lookAfter(
   operations: readonly Operation[],
 ): Promise<{ seen: Outcome; to: number }> {
   const first = { to: operations.length, seen: await session.look() };
+  // A database may listen before it has started up again.
+  if (kind !== 'step' && before?.isOk && !first.seen.isOk)
+    return { ...first, seen: await lookUntil(session, ({ isOk }) => isOk) };
   if (kind !== 'step' || !session.hasLooks || before === undefined || !hasSameShape(before, first.seen)) return first;
   // A second look tells the step's effect from words that always change.
   await session.host.sleep(controlLookPauseMs);

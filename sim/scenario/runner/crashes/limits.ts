@@ -19,6 +19,8 @@ export const crashLimits = {
   settleUncheckedMs: 30_000,
   stepMs: 60_000,
   lookMs: 20_000,
+  /** Some applications migrate their database at the first request, which a second one would disturb. */
+  firstLookMs: 120_000,
   /** A program may answer before it has recovered, so a wrong answer is asked for again after these pauses. */
   lookPausesMs: [2_000, 10_000],
   /** From a crash until the next boot. */

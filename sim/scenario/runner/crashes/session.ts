@@ -55,6 +55,8 @@ export class Session {
   readonly #setup: SessionSetup;
   #boot: { readonly host: Host; readonly services: Services } | undefined;
   #nextBootMs: number;
+  /** Since the last boot. */
+  #hasLooked = false;
   /** When the last step or look that has failed began, and the first. */
   #failedAtMs = Infinity;
   #firstFailedAtMs = Infinity;
@@ -114,6 +116,7 @@ export class Session {
       onJobDone?.(pod);
     });
     this.#boot = { host, services };
+    this.#hasLooked = false;
     const isDue = (pod: PlannedPod): boolean =>
       pod.role !== 'seed' && pod.service !== subject.suite && !doneJobs.has(pod);
     services.add(pods ?? project.pods.filter(isDue), this.#unordered);
@@ -128,7 +131,10 @@ export class Session {
   /** What all looks show. */
   async look(): Promise<Outcome> {
     const outcomes: Outcome[] = [];
-    for (const look of this.#setup.subject.looks) outcomes.push(await this.#perform('look', look, crashLimits.lookMs));
+    const { looks } = this.#setup.subject;
+    const timeoutMs = this.#hasLooked ? crashLimits.lookMs : crashLimits.firstLookMs;
+    this.#hasLooked = true;
+    for (const look of looks) outcomes.push(await this.#perform('look', look, timeoutMs));
     return {
       isOk: outcomes.every(({ isOk }) => isOk),
       text: outcomes.map(({ text }) => text).join('\n'),
