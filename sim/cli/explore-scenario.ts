@@ -80,6 +80,10 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
       progress.print(printable(`The files with lower numbers in ${flags.out} are those of earlier searches.`));
   }
 
+  function onShrink(index: number): void {
+    if (opened.scenario.runsPrograms) progress.print(printable(`Shrinking ${files[index]}; Ctrl-C skips that.`));
+  }
+
   /** The report of a crash has its whole cause, so it is worth printing even if the disk is full. */
   function onCrashFinding(finding: Finding, index: number): void {
     try {
@@ -100,7 +104,7 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   });
   // Node drops a pending signal when its last listener goes, so the two overlap.
   stopQuitting();
-  const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding };
+  const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding, onShrink };
   const crashes = await planCrashStates(opened, opened.source !== source, options, progress);
   if (crashes?.isAlone)
     return exploreCrashStates(

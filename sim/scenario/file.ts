@@ -46,12 +46,13 @@ export function readDocuments(file: string, bytes: Uint8Array = readBytes(file))
   if (!isYamlError(documents)) return documents;
   // Text that was copied from a web page fails with a message that names neither of these.
   const line = decodeText(bytes)?.split(/\r\n?|\n/)[documents.line - 1] ?? '';
-  const hint = line.startsWith('```')
-    ? '; remove the Markdown fence'
-    : line.includes('\u00a0')
-      ? '; replace the no-break space in this line'
-      : '';
-  throw new BadInput(`${file}:${documents.line}: ${documents.error}${hint}`);
+  throw new BadInput(`${file}:${documents.line}: ${documents.error}${hintFor(line)}`);
+}
+
+function hintFor(line: string): string {
+  if (line.startsWith('```')) return '; remove the Markdown fence';
+  if (line.includes('\u00a0')) return '; replace the no-break space in this line';
+  return /^[\s-]*\w+: [A-Za-z].*: /.test(line) ? '; put a text that holds ": " in quotes' : '';
 }
 
 export function readBytes(file: string): Uint8Array {

@@ -3,19 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runScenario, scenarioPage } from '../../sim/index.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
-import { runLoaded } from '../../sim/scenario/runner/run.ts';
-import { changeOf, login, readOf, shelf, values } from './shelf.ts';
-
-const run = async (scenario) => runLoaded(await loadScenario(scenario), {});
-const failuresOf = ({ expectations }) => expectations.filter(({ passed }) => !passed);
-const told = (result) => failuresOf(result).map(({ expected, actual }) => `${expected}: ${actual}`);
-const adapter = 'test/sim/programs/shelf-adapter.mjs';
-
-async function assertFails(scenario, ...patterns) {
-  const found = told(await run(scenario));
-  assert.ok(found.length === patterns.length && patterns.every((each, i) => each.test(found[i])), found.join('\n'));
-}
+import { adapter, assertFails, changeOf, failuresOf, login, readOf, run, shelf, told, values } from './shelf.ts';
 
 test('a sound program passes, although the power cut ends its sessions', async () => {
   const result = await run(shelf('', { ...values, read: [readOf('lists'), readOf('copy')] }));

@@ -1,5 +1,9 @@
 // Scenarios in which a workload uses programs/shelf.mjs.
 
+import * as assert from 'uvu/assert';
+import { loadScenario } from '../../sim/scenario/load.ts';
+import { runLoaded } from '../../sim/scenario/runner/run.ts';
+
 export const login = [
   { call: 'http://shelf:8080/login', pick: { token: 'field token' } },
   { call: 'POST http://shelf:8080/login', form: { token: '{token}' } },
@@ -33,4 +37,14 @@ export function shelf(mistake, workload = values, rest = {}) {
     workload,
     ...rest,
   };
+}
+
+export const run = async (scenario) => runLoaded(await loadScenario(scenario), {});
+export const failuresOf = ({ expectations }) => expectations.filter(({ passed }) => !passed);
+export const told = (result) => failuresOf(result).map(({ expected, actual }) => `${expected}: ${actual}`);
+export const adapter = 'test/sim/programs/shelf-adapter.mjs';
+
+export async function assertFails(scenario, ...patterns) {
+  const found = told(await run(scenario));
+  assert.ok(found.length === patterns.length && patterns.every((each, i) => each.test(found[i])), found.join('\n'));
 }

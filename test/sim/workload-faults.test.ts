@@ -129,8 +129,8 @@ test("a dense run has none of the scenario's faults, and comes first for a regis
   assert.equal([first.kind, dense, faults, chaos.faults], ['dense load', true, [], 0]);
   const early = (await movesOf(shelf(''))).slice(0, 6).map(({ kind }) => kind);
   assert.equal(early, [
-    'crashes',
     'lost replies',
+    'crashes',
     'crashes at replies',
     'long stops',
     'dense load with delays',

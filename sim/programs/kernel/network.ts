@@ -33,8 +33,8 @@ export interface Network {
   ownerOf(ip: string, asker: Endpoint): Endpoint | undefined;
   /** `done` gets an error code or null, and is never called from inside this call. */
   connect(socket: Socket, wanted: Address, ownPort: number, done: (error: string | null) => void): void;
-  /** Resets the connections that this pod has opened to others, and returns their number. What is on its way is lost. */
-  disconnect(podUid: string): number;
+  /** Resets the connections that this pod has opened to others, losing what is on its way. Returns whether it had any. */
+  disconnect(podUid: string): boolean;
 }
 
 /** Linux gives up after two minutes. */
@@ -91,10 +91,10 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
     };
   }
 
-  function disconnect(podUid: string): number {
+  function disconnect(podUid: string): boolean {
     const own = [...clients].filter(({ end }) => end.pod === podUid);
     for (const socket of own.flatMap((client) => [client, client.peer])) socket?.abort('ECONNRESET');
-    return own.length;
+    return own.length > 0;
   }
 
   function isRefusedAtOnce({ machine }: Endpoint, ip: string): boolean {

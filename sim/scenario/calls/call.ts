@@ -86,7 +86,7 @@ function requestIn(text: string, fields: CallFields, { mayRedirect }: CallContex
   if (parsed?.protocol !== 'http:') throw new BadInput(`"${text}" is no http:// URL; ${forms}`);
   const body = bodyOf(text, inline, fields);
   if (body !== '' && method === 'GET') throw new BadInput(`"${text}" has a body, so name its method; ${forms}`);
-  const headers = Object.entries(fields.headers ?? {}).map(([name, value]) => [name.toLowerCase(), String(value)]);
+  const headers = Object.entries(fields.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value ?? '']);
   const success = fields.status === undefined ? { below: mayRedirect ? 400 : 300 } : [fields.status].flat();
   return { kind: 'request', method, url, host: parsed.hostname, headers: Object.fromEntries(headers), body, success };
 }
@@ -95,7 +95,7 @@ function bodyOf(text: string, inline: string, { form, json }: CallFields): Reque
   if ([inline || undefined, form, json].filter((each) => each !== undefined).length > 1)
     throw new BadInput(`"${text}" has two bodies; give it after the URL, as "form" or as "json"`);
   if (form !== undefined)
-    return { form: Object.fromEntries(Object.entries(form).map(([name, value]) => [name, String(value)])) };
+    return { form: Object.fromEntries(Object.entries(form).map(([name, value]) => [name, value ?? ''])) };
   if (json === undefined) return inline;
   // YAML reads an unquoted {value} as a mapping.
   const [, unquoted] = /\{"(key|value|from)":null\}/.exec(JSON.stringify(json)) ?? [];

@@ -2,12 +2,17 @@
 
 import { z } from 'zod';
 
-const notText = 'expected text; in YAML, put a placeholder in quotes, as in "{value}"';
-const text = z.union([z.string(), z.number(), z.boolean()], notText);
+/** YAML would turn 007 into 7, and yes into true. */
+const notText =
+  'expected text; in YAML, put a placeholder in quotes, as in "{value}", and likewise a number, yes or no';
+const text = z.string(notText).nullable();
 const status = z.int().min(200).max(599);
 
 const callFields = z.strictObject({
-  call: z.string().min(1).describe('"[METHOD] URL [BODY]", "SERVICE: COMMAND", or "MODULE#FUNCTION".'),
+  call: z
+    .string('expected the call; in YAML, put a command in quotes, as in "web: ls"')
+    .min(1)
+    .describe('"[METHOD] URL [BODY]", "SERVICE: COMMAND", or "MODULE#FUNCTION".'),
   headers: z.record(z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/, "expected a header's name"), text).optional(),
   form: z.record(z.string(), text).optional().describe('The body, as the fields of a form.'),
   json: z.unknown().optional().describe('The body, as JSON.'),

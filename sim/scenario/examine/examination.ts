@@ -43,6 +43,8 @@ export interface ExamineOptions {
   readonly explains?: { readonly run: 'found' | 'smallest'; readonly budgetMs: number };
   /** Called as soon as there is a finding, and again once it has been shrunk. `index` is its place in the verdict. */
   readonly onFinding?: ((finding: Found, index: number) => void) | undefined;
+  /** Called as the shrinking of a finding begins, which can take minutes. */
+  readonly onShrink?: ((index: number) => void) | undefined;
   /** Tells that the user has interrupted the command. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -217,6 +219,7 @@ export class Examination {
     const share = run.isDrawn ? 2 ** -index : 1;
     let smallest = run;
     if (shrinks !== undefined) {
+      if (this.#options.signal?.aborted !== true) this.#options.onShrink?.(index);
       const limits = (run.isDrawn && this.#options.shrinksDrawn) || shrinks;
       const { runs, isCutShort, ...shrunk } = await replayer.shrink(run, keys, {
         ...limits,

@@ -75,8 +75,8 @@ const denseSeconds = 8;
 /** A violation doesn't end a workload's run. With fewer faults, every mix has had its turn within minutes. */
 const shortened = (mix: Mix): Mix => ({ ...mix, faults: mix.faults / 2 });
 const mixesOfValues: readonly Mix[] = [
-  shortened(crashes),
   lostReplies,
+  shortened(crashes),
   replyCrashes,
   longStops,
   denseDelays,

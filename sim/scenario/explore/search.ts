@@ -38,6 +38,8 @@ export interface ExploreOptions extends Pick<RunOptions, 'always' | 'finally'>, 
   readonly onRun?: (runs: number, findings: number) => void;
   /** Called as soon as there is a finding, and again once it has been shrunk. `index` is its place in `findings`. */
   readonly onFinding?: (finding: Finding, index: number) => void;
+  /** Called as the shrinking of that finding begins. */
+  readonly onShrink?: (index: number) => void;
 }
 
 export interface Finding {
@@ -92,7 +94,7 @@ export async function search(
 ): Promise<Searched> {
   if (scenario.operator !== undefined) throw new BadInput('a program keeps its own clock; use `shoal sim operator`');
   checkCounts(options);
-  const { runs: runsMax = Infinity, seed = scenario.seed, signal, onRun, onFinding } = options;
+  const { runs: runsMax = Infinity, seed = scenario.seed, signal, onRun, onFinding, onShrink } = options;
   const budgetMs = options.budgetMs ?? (runsMax === Infinity ? budgetMsDefault : Infinity);
   const replayer = replayerFor({ scenario, written }, options);
   const examination = new Examination(scenario, {
@@ -110,6 +112,7 @@ export async function search(
       budgetMs: options.explainMs ?? (options.budgetMs ?? budgetMsDefault) * explainingShare,
     },
     onFinding: (found, index) => onFinding?.(findingOf(found), index),
+    onShrink,
     signal,
   });
   const source = new PlannedRuns({

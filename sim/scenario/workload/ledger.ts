@@ -49,6 +49,8 @@ export class Ledger {
   readonly evidence = new Map<Evidence['kind'], Evidence>();
   /** Those that some view has yet to show, or has ceased to show. */
   readonly owed = new Set<Entry>();
+  /** Those that have been missing from a view, and have then come back. */
+  readonly returned = new Set<Entry>();
   readonly #promises: Promises;
   readonly #onArrival: (entry: Entry) => void;
   readonly #byValue = new Map<string, Entry>();
@@ -70,6 +72,11 @@ export class Ledger {
   /** The keys that must have a value. */
   usedKeys(): string[] {
     return [...this.#byKey].flatMap(([key, entries]) => (entries.some(isExpected) ? key : []));
+  }
+
+  /** The values whose add has failed, and that no read has shown. They may still be in a queue. */
+  unknown(): Entry[] {
+    return [...this.#byValue.values()].filter((entry) => !isExpected(entry));
   }
 
   /** The owed values that are probably still on their way, since no younger one has passed them. */
@@ -117,6 +124,7 @@ export class Ledger {
     if (missedBy !== undefined && read.calledMs > missedBy.returnedMs) {
       if (this.#promises.isImmediate) this.#prove({ kind: 'stale', read, entry, before: { ...sighting } });
       sighting.missedBy = undefined;
+      this.returned.add(entry);
     }
     sighting.last = read;
     if (first !== undefined) return;

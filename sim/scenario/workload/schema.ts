@@ -10,7 +10,7 @@ export type WorkloadKind = (typeof workloadKinds)[number];
 export const isolationLevels = ['read-committed', 'snapshot', 'serializable', 'strict-serializable'] as const;
 export type IsolationLevel = (typeof isolationLevels)[number];
 
-/** A run may have to wait for this twice. */
+/** A run may have to wait for this several times. */
 const withinMsMax = 2 * 3_600_000;
 
 const optionalCalls = (description: string): z.ZodOptional<typeof callsSchema> =>

@@ -101,7 +101,7 @@ const pastOf = (entry: Entry): string => (isAcknowledged(entry) ? 'was acknowled
 
 function lossOf(entry: Entry): string {
   const wasSeen = entry.sightings.some(({ first }) => first !== undefined);
-  return `${pastOf(entry)}, but ${wasSeen ? 'is gone' : 'never arrived'}`;
+  return `${pastOf(entry)}, but ${wasSeen ? 'is gone' : 'no read ever showed it'}`;
 }
 
 /** The first sign that it is missing. */

@@ -23,6 +23,12 @@ export async function read({ client, key }) {
   return new Set([...items, ...own].map((value) => Buffer.from(value)));
 }
 
+/** It returns the response as it is, which is a redirect. */
+export const addCarelessly = ({ client, key, value }) =>
+  fetch(`${home}/lists/${key}`, { ...client, method: 'POST', body: `value=${value}` });
+
+export const readCarelessly = ({ client, key }) => fetch(`${home}/lists/${key}`, client);
+
 export const begin = ({ client }) => (client.adds = []);
 
 export async function commit({ client }) {

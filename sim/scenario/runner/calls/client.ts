@@ -81,8 +81,7 @@ export class Client {
       text: answer.text,
     });
     const expected = expect && fill(expect, variables);
-    if (expected && !text.includes(expected) && !headers['location']?.includes(expected))
-      return lacking(`"${expected}"`);
+    if (expected && !hasText(answer, expected)) return lacking(`"${expected}"`);
     for (const [name, selector] of Object.entries(pick)) {
       const [picked] = select(selector, { text, headers, cookies }) ?? [];
       if (picked === undefined) return lacking(selector.text);
@@ -93,6 +92,14 @@ export class Client {
     const selected = select(values, { text, headers, cookies })?.join('\n');
     return selected === undefined ? lacking(values.text) : { ...answer, text: selected, data: selected };
   }
+}
+
+/** A redirect to a login page often names the wanted page in its query, so that counts only if `expected` has one. */
+function hasText({ text, data = text, status = 0, headers = {} }: Answer, expected: string): boolean {
+  const { location = '' } = headers;
+  const address = /[?=]/.test(expected) ? location : location.replace(/\?.*/s, '');
+  const isRedirect = status >= 300 && status < 400 && location !== '';
+  return address.includes(expected) || (!isRedirect && data.includes(expected));
 }
 
 /** Paths and lifetimes are ignored: a client whose session has ended logs in again. */

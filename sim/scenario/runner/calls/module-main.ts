@@ -20,6 +20,8 @@ const loading: Promise<Functions> = import(pathToFileURL(file).href).then((expor
   ...exported,
 }));
 const clients = new Map<number, Promise<unknown>>();
+/** Whether `connect` always returns the same client, such as a pool. Closing that would end every client's work. */
+let isShared: boolean | undefined;
 
 createServer((socket) => {
   createInterface({ input: socket }).on('line', async (line) => {
@@ -39,24 +41,48 @@ async function answer({ connection, name, variables }: FunctionCall): Promise<Om
   const wanted = functions[name];
   if (typeof wanted !== 'function') return { outcome: 'missing', text: '' };
   try {
-    if (!clients.has(connection)) clients.set(connection, Promise.resolve(functions['connect']?.()));
+    if (!clients.has(connection)) clients.set(connection, connect(functions));
     const client = await clients.get(connection);
-    const result = name === 'connect' ? undefined : await wanted({ ...variables, client });
+    const result = name === 'connect' ? undefined : await bodyOf(await wanted({ ...variables, client }));
     return { outcome: result === false ? 'returned false' : 'returned', text: textOf(result) };
   } catch (error) {
     return { outcome: 'threw', text: describe(error) };
   }
 }
 
+/** `fetch` resolves whatever the status is, and an error must not pass for an acknowledgement. */
+async function bodyOf(result: unknown): Promise<unknown> {
+  // Naming the class would load all of fetch.
+  if (Object.prototype.toString.call(result) !== '[object Response]') return result;
+  const response = result as Response;
+  const body = await response.text();
+  if (!response.ok) throw new Error(`status ${response.status}`);
+  return body;
+}
+
+async function connect(functions: Functions): Promise<unknown> {
+  const client = await functions['connect']?.();
+  if (client === undefined || isShared !== undefined || functions['close'] !== undefined) return client;
+  const second = await functions['connect']?.();
+  isShared = second === client;
+  closeByMethod(second);
+  return client;
+}
+
 async function close(connection: number): Promise<void> {
   const functions = await loading;
   const connecting = clients.get(connection);
   clients.delete(connection);
-  const client = (await connecting) as Functions | undefined;
+  const client = await connecting;
   if (client === undefined) return;
-  if (functions['close'] !== undefined) return void functions['close']({ client });
-  const method = closingMethods.find((name) => typeof client[name] === 'function');
-  if (method !== undefined) client[method]?.();
+  if (functions['close'] === undefined) closeByMethod(client);
+  else void functions['close']({ client });
+}
+
+function closeByMethod(client: unknown): void {
+  const methods = Object(client) as Functions;
+  const method = closingMethods.find((name) => typeof methods[name] === 'function');
+  if (method !== undefined && !isShared) methods[method]?.();
 }
 
 function textOf(result: unknown): string {

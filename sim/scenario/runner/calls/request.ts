@@ -1,6 +1,7 @@
 // Sends one HTTP request over a simulated connection of its own. Redirects are not followed.
 
 import { unescape } from 'node:querystring';
+import { unzipSync } from 'node:zlib';
 import { parseRequest } from '../../../programs/kernel/http.ts';
 import type { RequestTarget } from '../../calls/call.ts';
 import { escapeForJson, escapeForUrl, escapeForXml, fill, fillJson, jsonIn } from '../../calls/placeholders.ts';
@@ -26,6 +27,7 @@ const jsonType = 'application/json';
 const formType = 'application/x-www-form-urlencoded';
 const headBytesMax = 65_536;
 const conflictStatuses = [409, 412];
+export const tooManyRequests = 429;
 
 export async function sendRequest(
   reach: Reach,
@@ -48,7 +50,9 @@ export async function sendRequest(
   return answerWithin(reach, timeoutMs, (settle) => {
     let received = Buffer.alloc(0);
     function conclude(response: Response, isCut: boolean): void {
-      const text = response.body.toString('utf8', 0, reach.answerBytesMax);
+      const content = unpacked(response, reach.answerBytesMax);
+      if (content === undefined) return settle(failed('unanswered', "the response can't be unpacked"));
+      const text = content.toString('utf8', 0, reach.answerBytesMax);
       const failure = failureOf(target, response);
       const { status } = response;
       settle({
@@ -143,10 +147,20 @@ function parseResponse(received: Buffer, method: string): Response | undefined {
   return { status, headers, body: parsed.body, extent: 'whole' };
 }
 
+/** Some servers compress without being asked. Undefined if that is damaged, or too large. */
+function unpacked({ headers, body }: Response, bytesMax: number): Buffer | undefined {
+  if (body.length === 0 || !/^(gzip|deflate)$/i.test(headers['content-encoding'] ?? '')) return body;
+  try {
+    return unzipSync(body, { maxOutputLength: bytesMax });
+  } catch {
+    return undefined;
+  }
+}
+
 function failureOf({ success }: RequestTarget, { status, headers }: Response): Failure | undefined {
   if ('below' in success ? status < success.below : success.includes(status)) return undefined;
   const reason = `status ${status}`;
-  if (status >= 500) return { kind: 'failed', reason };
+  if (status >= 500 || status === tooManyRequests) return { kind: 'failed', reason };
   if (conflictStatuses.includes(status)) return { kind: 'declined', reason };
   const location = status < 400 ? headers['location'] : undefined;
   return { kind: 'unexpected', reason: location === undefined ? reason : `${reason}, to ${location}` };

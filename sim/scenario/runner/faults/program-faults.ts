@@ -13,7 +13,6 @@ import type { Blow, FaultAction, FaultPlace, FaultResult } from '../../faults.ts
 import type { AnyCluster } from '../any-cluster.ts';
 import { findPods } from '../pod-faults.ts';
 import { toSeconds } from '../result.ts';
-import { counted } from '../explain/phrases.ts';
 import { titleOf } from './strike.ts';
 
 interface VolumeFile {
@@ -85,9 +84,9 @@ export function createProgramFaults(
 
   function beginOn(blow: Blow, pod: Pod, onHeld?: (held: HeldThread) => void): boolean {
     if (blow.action === 'disconnect') {
-      const count = kernel?.disconnect(pod.metadata.uid) ?? 0;
-      if (count > 0) report(blow, pod, counted(count, 'connection'), 0);
-      return count > 0;
+      const hasStruck = kernel?.disconnect(pod.metadata.uid) === true;
+      if (hasStruck) report(blow, pod, 'with a reset', 0);
+      return hasStruck;
     }
     const random = createRandom(hash32(cluster.spec.seed, Math.round(elapsedMs()), hashText(pod.metadata.uid)));
     if (blow.action === 'hold') {

@@ -34,7 +34,7 @@ const requestBytesKept = 160;
 const requestWords = 3;
 const tlsApplicationData = '\x17\x03\x03';
 
-/** Returns a function that tells whether any pod has got a reply so far. */
+/** Returns a function that tells whether any pod has got a reply from another so far. */
 export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watcher: ReplyWatcher): () => boolean {
   let hasClients = false;
   const bySocket = new WeakMap<Socket, Requests>();
@@ -54,11 +54,12 @@ export function watchReplies(kernel: Kernel, events: AnyCluster['events'], watch
     if (client?.state !== 'open' || client.end.isOutside || client.end.isKubelet) return;
     const requests = bySocket.get(client) ?? { last: '', previous: '', isAnswered: true };
     bySocket.set(client, requests);
+    const isRemote = client.peer?.end.ip !== client.end.ip;
     if (socket !== client) {
-      if (kind === 'send' && socket.end.ip !== client.end.ip) notify('before reply', client, requests);
+      if (kind === 'send' && isRemote) notify('before reply', client, requests);
     } else if (kind === 'receive') {
       requests.isAnswered = true;
-      hasClients = true;
+      hasClients ||= isRemote;
       notify('after reply', client, requests);
     } else if (requests.isAnswered) {
       requests.isAnswered = false;

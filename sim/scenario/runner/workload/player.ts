@@ -72,7 +72,7 @@ class Player implements WorkloadPlayer {
     this.#random = createRandom(hash32(cluster.spec.seed, hashText('workload')));
     this.#reach = reachOf(cluster);
     const mark = (kind: string, text: string): void => void cluster.events.emit('mark', clientsName, kind, text);
-    this.#sessions = new Sessions({ workload, reach: this.#reach, mark });
+    this.#sessions = new Sessions({ workload, reach: this.#reach, sleep: cluster.sleep, mark });
     this.#driver = new drivers[workload.kind](this.#driverParts());
     cluster.events.once('halt', () => this.stop());
   }
@@ -119,7 +119,15 @@ class Player implements WorkloadPlayer {
   verdicts(faults: readonly FaultResult[]): ExpectationResult[] {
     const { startMs: originMs, steps, arrivals } = this.#load;
     const anomalies = [...this.#driver.anomalies(), ...this.#stalls];
-    const played = { kinds: this.#driver.kinds, anomalies, steps, arrivals, isComplete: this.#hasFinished };
+    const { usualFailure } = this.#sessions;
+    const played = {
+      kinds: this.#driver.kinds,
+      anomalies,
+      steps,
+      arrivals,
+      usualFailure,
+      isComplete: this.#hasFinished,
+    };
     return verdictsOf(this.#workload, played, { faults, originMs });
   }
 
@@ -199,7 +207,7 @@ class Player implements WorkloadPlayer {
       atMs: this.#load.endMs,
       story: [
         { atMs: this.lastArrivalSentMs, text: 'the last value that went all the way is sent' },
-        { atMs: returnedMs, text: `client ${client} tries ${reply.answer.call.text} for the last time` },
+        { atMs: returnedMs, text: `client ${client} tries "${operation}" for the last time` },
       ],
     };
   }

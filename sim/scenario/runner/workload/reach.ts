@@ -22,6 +22,7 @@ import type { Reach } from '../calls/reach.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import { containerOf } from '../last-commands.ts';
 import { displayName } from '../result.ts';
+import { Namesakes } from './namesakes.ts';
 
 export interface ClusterReach extends Reach {
   /** The pod with this uid. Without one, the pod that a module has heard from since then, if that was only one. */
@@ -42,6 +43,9 @@ export function reachOf(cluster: Cluster): ClusterReach {
   /** Both by the pod's uid. */
   const names = new Map<string | undefined, string>();
   const heardMs = new Map<string, number>();
+  const namesakes = new Namesakes();
+  /** The names that have stood for pods, and so never stand for another pod's container. */
+  const podNames = new Set<string>();
   let stoppedMs = -Infinity;
 
   cluster.events.on('activity', (activity) => {
@@ -76,15 +80,17 @@ export function reachOf(cluster: Cluster): ClusterReach {
     after: loop.after,
     wake: loop.wake,
     hasStoppedSince: (ms) => stoppedMs >= ms,
-    addressesOf: (name) => addressesOf(state(), name),
+    addressesOf: (name) => addressesOf(state(), name, namesakes),
     containerOf(service) {
       const name = objectName(service);
       const running = kernel.programs();
       const ofService = running.filter(({ pod }) => namesOf(state(), pod).includes(name));
-      const inPods = ofService.length > 0 ? ofService : running;
+      if (ofService.length > 0) podNames.add(name);
+      const inPods = podNames.has(name) ? ofService : running;
       const named = inPods.filter((each) => each.name === name);
       const found = named.length > 0 ? named : ofService.filter((each) => each.name === containerOf(each.pod));
-      return found[random.below(found.length)];
+      const meant = namesakes.choose(service, found, ({ pod }) => pod);
+      return meant[random.below(meant.length)];
     },
     serverName(uid, sinceMs) {
       if (uid !== undefined) return names.get(uid);
@@ -106,14 +112,18 @@ const namesOf = (state: State, pod: Pod): (string | undefined)[] => [
 ];
 
 /** As cluster DNS answers, except that a short name may be in any namespace, and may also be a workload's or a pod's. */
-function addressesOf(state: State, host: string): string[] {
+function addressesOf(state: State, host: string, namesakes: Namesakes): string[] {
   if (/^[\d.]+$/.test(host)) return [host];
   const name = host.replace(`.${clusterDomain}`, '').replace(/\.svc$/, '');
   const pods = list<Pod>(state, resources.pods).filter(isActive);
   const ipsOf = (some: readonly Pod[]): string[] => some.flatMap(({ status }) => status?.podIP || []);
-  for (const { metadata, spec } of list<Service>(state, resources.services)) {
+  const services = list<Service>(state, resources.services);
+  const ofName = services.filter(({ metadata }) => metadata.name === name || metadata.name === serviceNameFor(name));
+  const meant = namesakes.choose(name, ofName, (service) => service);
+  for (const service of services) {
+    const { metadata, spec } = service;
     const spellings = [metadata.name, `${metadata.name}.${metadata.namespace}`];
-    const isNamed = spellings.includes(name) || serviceNameFor(name) === metadata.name;
+    const isNamed = name === spellings[1] || meant.includes(service);
     if (isNamed && spec.clusterIP !== 'None') return spec.clusterIP ? [spec.clusterIP] : [];
     const members = pods.filter(
       (pod) =>
@@ -125,5 +135,6 @@ function addressesOf(state: State, host: string): string[] {
     const member = members.find((pod) => spellings.some((each) => name === `${pod.spec.hostname}.${each}`));
     if (member !== undefined) return ipsOf([member]);
   }
-  return ipsOf(pods.filter((pod) => namesOf(state, pod).includes(objectName(name)) || pod.spec.hostname === name));
+  const named = pods.filter((pod) => namesOf(state, pod).includes(objectName(name)) || pod.spec.hostname === name);
+  return ipsOf(namesakes.choose(name, named, (pod) => pod));
 }

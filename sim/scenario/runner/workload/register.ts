@@ -10,7 +10,8 @@ import type { Spell } from '../../workload/spells.ts';
 import { Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
 import { requireEmptyKey } from './first-try.ts';
-import { dataOf, patientMs, quoted } from './sessions.ts';
+import { quoted } from './quoting.ts';
+import { dataOf, patientMs } from './sessions.ts';
 import type { Reply } from './sessions.ts';
 
 interface Register {

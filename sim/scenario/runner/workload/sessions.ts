@@ -6,6 +6,8 @@ import type { Operation, Workload } from '../../workload/workload.ts';
 import { Client } from '../calls/client.ts';
 import type { Answered } from '../calls/client.ts';
 import { Modules } from '../calls/modules.ts';
+import { tooManyRequests } from '../calls/request.ts';
+import { quoted, wordsOf } from './quoting.ts';
 import type { ClusterReach } from './reach.ts';
 
 export interface Reply extends Exchange {
@@ -19,6 +21,7 @@ export type Arguments = Readonly<Partial<Record<'key' | 'value' | 'from', string
 export interface SessionParts {
   readonly workload: Workload;
   readonly reach: ClusterReach;
+  sleep(ms: number): Promise<void>;
   /** For the debugger's page. */
   mark(kind: string, text: string): void;
 }
@@ -29,14 +32,20 @@ export const patientMs = 30_000;
 const clientsMax = 16;
 /** An application may answer a lost session with nothing but errors of its own. */
 const failuresInRowMax = 5;
-const quotedCharactersMax = 200;
+/** After a login was refused as one too many. Limits are mostly for a minute, and many count refused attempts too. */
+const loginPauseMs = 61_000;
+const reasonsMax = 20;
 
 export class Sessions {
   readonly #parts: SessionParts;
   readonly #modules: Modules;
   /** The last one was used last. Preferring it saves logins and connections. */
   readonly #idle: Session[] = [];
+  /** How many operations have failed for each reason. */
+  readonly #failures = new Map<string, number>();
   #count = 0;
+  #operations = 0;
+  #loginsResumeMs = 0;
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
@@ -47,36 +56,69 @@ export class Sessions {
     return this.#count - this.#idle.length;
   }
 
+  /** Whether `lend` would have to wait, or go beyond the limit. */
   get areAllBusy(): boolean {
-    return this.busy >= clientsMax;
+    if (this.busy >= clientsMax) return true;
+    return this.#parts.reach.nowMs() < this.#loginsResumeMs && !this.#idle.some(({ isLoggedIn }) => isLoggedIn);
+  }
+
+  /** The most common reason, if most operations have failed. */
+  get usualFailure(): string | undefined {
+    const failed = this.#failures.values().reduce((sum, count) => sum + count, 0);
+    const [usual] = [...this.#failures].sort(([, a], [, b]) => b - a);
+    return failed > this.#operations / 2 ? usual?.[0] : undefined;
   }
 
   async lend<T>(work: (session: Session) => Promise<T>): Promise<T> {
-    let session = this.#idle.pop();
-    if (session === undefined) {
-      this.#count += 1;
-      session = new Session(new Client(this.#parts.reach, this.#modules, this.#count), this.#parts);
-    }
+    const { reach, sleep } = this.#parts;
+    const session = this.#take();
     try {
+      if (!session.isLoggedIn && reach.nowMs() < this.#loginsResumeMs)
+        await sleep(this.#loginsResumeMs - reach.nowMs());
       return await work(session);
     } finally {
       session.resetIfSpoiled();
       this.#idle.push(session);
     }
   }
+
+  #take(): Session {
+    const index = this.#idle.findLastIndex(({ isLoggedIn }) => isLoggedIn);
+    // If none is logged in, -1 takes the last.
+    const [idle] = this.#idle.splice(index, 1);
+    if (idle !== undefined) return idle;
+    this.#count += 1;
+    const client = new Client(this.#parts.reach, this.#modules, this.#count);
+    return new Session(client, this.#parts, (reply) => this.#note(reply));
+  }
+
+  #note({ operation, answer: { failure, status }, returnedMs }: Reply): void {
+    if (operation === 'login' && status === tooManyRequests) this.#loginsResumeMs = returnedMs + loginPauseMs;
+    if (operation === 'setup' || (operation === 'login' && failure === undefined)) return;
+    this.#operations += 1;
+    const reason = failure && `${operation}: ${failure.reason}`;
+    if (reason !== undefined && (this.#failures.has(reason) || this.#failures.size < reasonsMax))
+      this.#failures.set(reason, (this.#failures.get(reason) ?? 0) + 1);
+  }
 }
 
 export class Session {
   readonly #client: Client;
   readonly #parts: SessionParts;
+  readonly #onReply: (reply: Reply) => void;
   #isLoggedIn = false;
   /** Its session or connection may be unfit for further calls. */
   #isSpoiled = false;
   #failuresInRow = 0;
 
-  constructor(client: Client, parts: SessionParts) {
+  constructor(client: Client, parts: SessionParts, onReply: (reply: Reply) => void) {
     this.#client = client;
     this.#parts = parts;
+    this.#onReply = onReply;
+  }
+
+  get isLoggedIn(): boolean {
+    return this.#isLoggedIn;
   }
 
   call(operation: Operation, given: Arguments, timeoutMs: number): Promise<Reply> {
@@ -149,12 +191,14 @@ export class Session {
     this.#failuresInRow = error === undefined ? 0 : this.#failuresInRow + 1;
     this.#isSpoiled ||= spoilsSession(answer) || this.#failuresInRow >= failuresInRowMax;
     const server = reach.serverName(answer.server, calledMs);
-    return { operation, answer, client, calledMs, returnedMs: reach.nowMs(), server, error };
+    const reply = { operation, answer, client, calledMs, returnedMs: reach.nowMs(), server, error };
+    this.#onReply(reply);
+    return reply;
   }
 }
 
 function errorOf({ failure, text, isCut }: Answered, operation: Reply['operation']): string | undefined {
-  if (failure !== undefined) return text.trim() === '' ? failure.reason : `${failure.reason}, ${quoted(text)}`;
+  if (failure !== undefined) return text.trim() === '' ? failure.reason : `${failure.reason}, ${quoted(wordsOf(text))}`;
   // The rest may hold values, which must not count as lost.
   return isCut && operation === 'read' ? 'the answer is too long to be read whole' : undefined;
 }
@@ -163,18 +207,6 @@ function errorOf({ failure, text, isCut }: Answered, operation: Reply['operation
 function spoilsSession({ failure, call }: Answered): boolean {
   if (failure === undefined || failure.kind === 'declined') return false;
   return call.target.kind === 'function' || failure.kind === 'unexpected';
-}
-
-/** On one line. */
-export function quoted(text: string): string {
-  const flat = text
-    .slice(0, 10 * quotedCharactersMax)
-    .trim()
-    .replaceAll(/\s+/g, ' ');
-  if (flat === '') return 'nothing';
-  // A slice would keep the whole answer in memory.
-  const start = Buffer.from(flat.slice(0, quotedCharactersMax)).toString();
-  return `"${start}${flat.length > quotedCharactersMax ? '…' : ''}"`;
 }
 
 /** What a read has shown. A command's errors are no part of that. */

@@ -10,7 +10,8 @@ import { addsOf, committedIn, findViolation } from '../../workload/transactions.
 import type { Step, Transaction } from '../../workload/transactions.ts';
 import { graceMs, Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
-import { dataOf, patientMs, quoted } from './sessions.ts';
+import { quoted } from './quoting.ts';
+import { dataOf, patientMs } from './sessions.ts';
 import type { Reply, Session } from './sessions.ts';
 
 interface Group {
@@ -59,7 +60,9 @@ export class TransactionsDriver implements Driver {
     const { made: writer, group } = await insist(async () => {
       const fresh = this.#newGroup(2);
       const [key = '', other = ''] = fresh.keys;
-      const adds = [key, key, other].map((each) => ({ key: each, value: newValue() }));
+      // They are in neither alphabetical order, which gives away a read that sorts them.
+      const [last, ...values] = [newValue(), newValue(), newValue()];
+      const adds = [...[...values, last].map((value) => ({ key, value })), { key: other, value: newValue() }];
       return { ...(await this.#transact(fresh, [{ key }, ...adds], unhurried)), group: fresh };
     });
     const [key = ''] = group.keys;
@@ -72,7 +75,7 @@ export class TransactionsDriver implements Driver {
       if (shown.length > 0 || nowMs() >= endMs)
         throw new Unfit(
           `a transaction added ${added.join(' and then ')} to ${key}, but the next one read ${quoted(shown.join(', '))}. ` +
-            '"add" must append to a list, and "read" must return the list of its key, once and in order.',
+            '"add" must append to a list, and "read" must return the list of its key, once and in the order of adding.',
         );
       await sleep(rereadMs);
     }

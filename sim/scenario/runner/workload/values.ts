@@ -12,7 +12,8 @@ import { lengthOfTime } from '../explain/phrases.ts';
 import { graceMs, Unfit } from './driver.ts';
 import type { Driver, DriverParts } from './driver.ts';
 import { requireEmptyKey } from './first-try.ts';
-import { dataOf, patientMs, quoted } from './sessions.ts';
+import { quoted } from './quoting.ts';
+import { dataOf, patientMs } from './sessions.ts';
 import type { Reply } from './sessions.ts';
 
 /** They fit on the first page of most APIs. A key is put aside before it is full, so that clients can return to it. */
@@ -24,6 +25,8 @@ const recentKeys = 12;
 const backlogMax = 30;
 /** Enough to meet each of a few replicas. */
 const rereads = 10;
+/** Fewer, since these are of all keys. */
+const lastReadsOfReplicas = 5;
 
 export class ValuesDriver implements Driver {
   readonly kinds: readonly AnomalyKind[];
@@ -33,11 +36,12 @@ export class ValuesDriver implements Driver {
   readonly #keys: string[] = [];
   /** The keys that get most of the load. */
   readonly #current: string[] = [];
-  /** When the last checks first found each value to be owed. */
+  /** Since when the last checks have waited for each value, without any of the others arriving. */
   readonly #owedSinceMs = new Map<Entry, number>();
-  /** Those that a read of the last checks has lacked, although an earlier read had shown them. */
-  readonly #wavering = new Set<Entry>();
+  /** The pods that have answered reads. */
+  readonly #servers = new Set<string>();
   readonly #found: Anomaly[] = [];
+  #arrivals = 0;
 
   constructor(parts: DriverParts) {
     const { views, withinMs, allowsRepeats } = parts.workload;
@@ -47,9 +51,10 @@ export class ValuesDriver implements Driver {
       (kind) => !(kind === 'doubled' && allowsRepeats) && !(kind === 'partial' && views.length === 1),
     );
     this.#parts = parts;
-    this.#ledger = new Ledger({ views: views.length, isImmediate, allowsRepeats }, ({ sentMs }) =>
-      parts.noteArrival(sentMs),
-    );
+    this.#ledger = new Ledger({ views: views.length, isImmediate, allowsRepeats }, ({ sentMs }) => {
+      this.#arrivals += 1;
+      parts.noteArrival(sentMs);
+    });
     this.#stories = new ValueStories(views.map((calls) => `"${calls.at(-1)?.text}"`));
   }
 
@@ -59,11 +64,7 @@ export class ValuesDriver implements Driver {
     await insist(() => this.#add(this.#newKey(), patientMs));
     const key = this.#newKey();
     for (let count = 0; count < valuesOfKey.most; count += 1) await insist(() => this.#add(key, patientMs));
-    const replies = await this.#awaitOwed();
-    const flaw = this.#flawOfFirstTry(
-      key,
-      replies.filter((reply) => reply.key === key),
-    );
+    const flaw = this.#flawOfFirstTry(key, await this.#awaitOwed());
     if (flaw !== undefined) throw new Unfit(flaw);
     const { hasKeys, views } = this.#parts.workload;
     for (const view of hasKeys ? views.keys() : [])
@@ -88,22 +89,28 @@ export class ValuesDriver implements Driver {
 
   /** It first waits without adding anything, since a new value could wake a worker that is stuck. */
   async finish(): Promise<void> {
-    const { insist, nowMs, workload } = this.#parts;
+    const { insist, nowMs, sleep, workload } = this.#parts;
     const startMs = nowMs();
-    await this.#readAll(this.#ledger.usedKeys());
+    const [before] = await this.#readAll(this.#ledger.usedKeys());
     await this.#awaitOwed();
-    const overdue = workload.withinMs === 0 ? [] : [...this.#ledger.owed].filter(hasNeverArrived);
+    const overdue = workload.withinMs === 0 ? [] : [...this.#ledger.owed].filter(hasNeverGoneMissing);
     this.#noteAbsent((entry) => !overdue.includes(entry));
     const { entry: probe } = await insist(() => this.#add(this.#newKey(), patientMs));
-    await this.#awaitOwed();
+    const [after] = await this.#awaitOwed();
+    if (!workload.hasKeys && this.#ledger.owed.size > 0) this.#warnOfPages(before, after);
     const allowance = lengthOfTime(this.#allowanceMs());
     if (this.#ledger.owed.has(probe)) {
+      this.#noteAbsent(({ sightings }) => sightings.some(({ missedBy, first }) => missedBy && first));
       const oldest = this.#ledger.backlog()[0] ?? probe;
       const summary = `nothing arrives any more: ${oldest.value} did not within ${allowance}, nor did a new value`;
       return this.#noteStall(summary, oldest, probe, startMs);
     }
+    // A queue hands out a job again only after a timeout, so a repeat may come long after the first result.
+    const dueMs = probe.sentMs + workload.withinMs;
+    if (!workload.allowsRepeats && nowMs() < dueMs) await sleep(dueMs - nowMs());
     // Replicas may discard values only as they find each other again.
-    await this.#readAll(this.#ledger.usedKeys());
+    for (let left = this.#servers.size > 1 ? lastReadsOfReplicas : 1; left > 0; left -= 1)
+      await this.#readAll(this.#ledger.usedKeys());
     await this.#awaitOwed();
     const woken = overdue.find((entry) => !this.#ledger.owed.has(entry));
     if (woken !== undefined) {
@@ -111,7 +118,7 @@ export class ValuesDriver implements Driver {
       this.#noteStall(summary, woken, probe, startMs);
     }
     this.#noteAbsent(() => true);
-    if (workload.withinMs > 0) await this.#rereadWavering(startMs + workload.withinMs);
+    if (workload.withinMs > 0) await this.#rereadWavering(dueMs);
   }
 
   anomalies(): Anomaly[] {
@@ -156,6 +163,7 @@ export class ValuesDriver implements Driver {
 
   async #read(key: string, view: number, timeoutMs: number): Promise<KeyReply> {
     const reply = await this.#parts.sessions.lend((session) => session.read(key, view, timeoutMs));
+    if (reply.server !== undefined) this.#servers.add(reply.server);
     if (reply.error === undefined)
       this.#ledger.noteRead({ ...withoutAnswer(reply), key, view, values: valuesIn(dataOf(reply)) });
     return { ...reply, key, view };
@@ -178,17 +186,20 @@ export class ValuesDriver implements Driver {
     for (;;) {
       const roundMs = nowMs();
       for (const entry of this.#ledger.owed) {
-        if (!hasNeverArrived(entry)) this.#wavering.add(entry);
         if (this.#owedSinceMs.has(entry)) continue;
         this.#owedSinceMs.set(entry, roundMs);
         awaited.add(entry);
       }
-      const keys = new Set([...awaited].filter((entry) => this.#ledger.owed.has(entry)).map(({ key }) => key));
-      for (const reply of await this.#readAll(keys)) replies.set(`${reply.key} ${reply.view}`, reply);
-      const endsMs = [...this.#ledger.owed].map(
-        (entry) => (this.#owedSinceMs.get(entry) ?? nowMs()) + this.#allowanceMs(),
-      );
-      const endMs = Math.max(...endsMs);
+      const missing = [...awaited].filter((entry) => this.#ledger.owed.has(entry));
+      const arrivals = this.#arrivals;
+      for (const reply of await this.#readAll(new Set(missing.map(({ key }) => key))))
+        replies.set(`${reply.key} ${reply.view}`, reply);
+      // A queue that still works through its backlog is only slow. That may hold values whose callers have given up.
+      const queued = missing.filter(isOnItsWay);
+      if (queued.length > 0 && roundMs >= this.#deadlineMs())
+        await this.#readAll(new Set(this.#ledger.unknown().map(({ key }) => key)));
+      if (this.#arrivals > arrivals) for (const entry of queued) this.#owedSinceMs.set(entry, nowMs());
+      const endMs = this.#deadlineMs();
       if (roundMs >= endMs) break;
       await sleep(Math.max(1, Math.min(50 + (nowMs() - startMs) / 2, endMs - nowMs())));
     }
@@ -197,10 +208,16 @@ export class ValuesDriver implements Driver {
     return [...replies.values()];
   }
 
+  /** When the last of the owed values has had its time. */
+  #deadlineMs(): number {
+    const sinceMs = [...this.#ledger.owed].map((entry) => this.#owedSinceMs.get(entry) ?? this.#parts.nowMs());
+    return Math.max(...sinceMs) + this.#allowanceMs();
+  }
+
   /** One of several replicas may lack a value for good. Once its time is up, every read must show it. */
   async #rereadWavering(dueMs: number): Promise<void> {
     const { nowMs, sleep } = this.#parts;
-    const back = [...this.#wavering].filter((entry) => !this.#ledger.owed.has(entry));
+    const back = [...this.#ledger.returned].filter((entry) => !this.#ledger.owed.has(entry));
     if (back.length === 0) return;
     await sleep(Math.max(1, dueMs - nowMs()));
     for (let round = 0; round < rereads; round += 1) {
@@ -220,8 +237,8 @@ export class ValuesDriver implements Driver {
 
   #flawOfFirstTry(key: string, replies: readonly KeyReply[]): string | undefined {
     const { evidence, owed } = this.#ledger;
-    const answerIn = (view: number): string => {
-      const reply = replies.find((each) => each.view === view) as KeyReply;
+    const answerIn = (view: number, ofKey = key): string => {
+      const reply = replies.find((each) => each.view === view && each.key === ofKey) as KeyReply;
       return `read (${reply.answer.call.text}) gave ${quoted(dataOf(reply))}`;
     };
     const { foreign, doubled, stale } = Object.fromEntries(evidence);
@@ -232,17 +249,26 @@ export class ValuesDriver implements Driver {
     const [missing] = owed;
     if (missing !== undefined) {
       const view = missing.sightings.findIndex(isAbsent);
-      const entries = this.#ledger.entriesOf(key);
+      const entries = this.#ledger.entriesOf(missing.key);
       const shown = entries.filter(({ sightings }) => sightings[view]?.first !== undefined).length;
       const advice =
         shown === 0
           ? 'Check that "add" stores it where "read" looks; many applications answer 200 even to a request that they reject. If it takes longer, raise "within"'
           : `It shows only ${shown} of ${entries.length} values; if the answer has pages, ask for a larger one`;
-      return `${missing.value} was acknowledged, but had not shown after ${lengthOfTime(this.#allowanceMs())}. ${advice}.\n${answerIn(view)}`;
+      return `${missing.value} was acknowledged, but had not shown after ${lengthOfTime(this.#allowanceMs())}. ${advice}.\n${answerIn(view, missing.key)}`;
     }
     if (stale?.entry === undefined) return undefined;
     const lagMs = stale.read.returnedMs - stale.entry.sentMs;
     return `${stale.entry.value} did not show at once, but within ${lengthOfTime(lagMs)}. If values may take time, as in a queue, say how long in "within".`;
+  }
+
+  /** The first try adds too few values to fill a large page. `before` and `after` have the last add between them. */
+  #warnOfPages(before: Reply | undefined, after: Reply | undefined): void {
+    const [count = 0, later] = [before, after].map((reply) => reply && valuesIn(dataOf(reply)).length);
+    if (count > 0 && count === later)
+      this.#parts.note(
+        `"read" showed only ${count} values, even after another add; unless the work has stalled, it has pages, and needs a {key}`,
+      );
   }
 
   /** It replaces what an earlier call has found. */
@@ -268,4 +294,7 @@ interface KeyReply extends Reply {
 /** The ledger outlives the answers, which may be large. */
 const withoutAnswer = ({ answer: _answer, ...exchange }: Reply): Omit<Reply, 'answer'> => exchange;
 
-const hasNeverArrived = ({ sightings }: Entry): boolean => sightings.every(({ missedBy }) => missedBy === undefined);
+const isOnItsWay = ({ sightings }: Entry): boolean => sightings.some(({ first }) => first === undefined);
+
+const hasNeverGoneMissing = ({ sightings }: Entry): boolean =>
+  sightings.every(({ missedBy }) => missedBy === undefined);

@@ -14,6 +14,8 @@ export interface Played {
   /** The operations or transactions of the load, and how many of its values have gone all the way. */
   readonly steps: number;
   readonly arrivals: number;
+  /** The most common reason, if most calls have failed. */
+  readonly usualFailure?: string | undefined;
   /** The last checks were made to their end, so what they didn't find has held. */
   readonly isComplete: boolean;
 }
@@ -28,7 +30,7 @@ interface Timeline {
 const faultsToldMax = 6;
 
 export function verdictsOf(workload: Workload, played: Played, timeline: Timeline): ExpectationResult[] {
-  const { kinds, anomalies, steps, arrivals, isComplete } = played;
+  const { kinds, anomalies, steps, arrivals, usualFailure, isComplete } = played;
   const verdicts = [...kinds, 'stalled' as const].flatMap((kind): ExpectationResult | [] => {
     const expected = `workload: ${promiseOf(kind, workload)}`;
     const anomaly = anomalies.find((each) => each.kind === kind);
@@ -37,7 +39,8 @@ export function verdictsOf(workload: Workload, played: Played, timeline: Timelin
     return { expected, actual: anomaly.summary, passed: false, at, story: storyOf(anomaly, timeline) };
   });
   if (!isComplete) return verdicts;
-  const actual = `${arrivals} in ${counted(steps, workload.kind === 'transactions' ? 'transaction' : 'call')}`;
+  const count = `${arrivals} in ${counted(steps, workload.kind === 'transactions' ? 'transaction' : 'call')}`;
+  const actual = usualFailure === undefined ? count : `${count}; most failed, above all ${usualFailure}`;
   const subject = { values: 'values arrive', transactions: 'adds commit', register: 'writes succeed' }[workload.kind];
   return [...verdicts, { expected: `workload: ${subject}`, actual, passed: arrivals > 0 }];
 }

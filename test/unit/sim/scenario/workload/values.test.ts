@@ -79,7 +79,7 @@ test('a value that a younger one has passed is no backlog, and its story tells w
   read('bc', 20);
   assert.equal(ledger.backlog(), []);
   const { summary, atMs, story } = new ValueStories(['']).ofAbsent('lost', [...ledger.owed]);
-  assert.equal([summary, atMs], ['a was acknowledged, but never arrived', 11]);
+  assert.equal([summary, atMs], ['a was acknowledged, but no read ever showed it', 11]);
   assert.equal(
     story.map(({ text }) => text),
     [

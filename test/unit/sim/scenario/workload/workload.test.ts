@@ -30,7 +30,7 @@ const mistakes = [
   [{ ...sound, read: { call: 'db: list {key}', status: 200 } }, 'is no URL, so it can\'t have "status"'],
   [{ ...sound, add: { call: 'POST http://web/{key}', json: { a: { value: null } } } }, 'put {value} in quotes'],
   [{ ...sound, add: { call: 'POST http://web/{key}', form: { a: { value: null } } } }, 'put a placeholder in quotes'],
-  [{ ...sound, add: { call: sound.add, form: { a: 1 } } }, 'has two bodies'],
+  [{ ...sound, add: { call: sound.add, form: { a: '1' } } }, 'has two bodies'],
   [{ ...sound, write: sound.add }, 'workload.write: this needs "kind: register"'],
   [{ ...sound, kind: 'transactions' }, 'give "isolation"'],
   [{ module: 'nothing.mjs' }, 'workload.module: there is no file'],
