@@ -73,7 +73,7 @@ function play(id: string, version: string, seeds: number): ScenarioResult[] {
 }
 
 const showsBug = ({ expectations }: ScenarioResult): boolean =>
-  expectations.some(({ passed, expected }) => !passed && expected.includes('VIOLATION'));
+  expectations.some(({ passed, expected }) => !passed && /VIOLATION|^workload:/.test(expected));
 
 interface Found {
   readonly runs: number;

@@ -5,7 +5,7 @@ nodes:
   - {name: server, labels: {role: server}}
 manifests:
   - three-members.yaml
-  - ../client.yaml
+  - client.yaml
   - apiVersion: v1
     kind: ConfigMap
     metadata: {name: settings}

@@ -6,7 +6,7 @@ nodes:
   - {name: server, labels: {role: server}}
 manifests:
   - one-member.yaml
-  - ../client.yaml
+  - client.yaml
   - apiVersion: v1
     kind: ConfigMap
     metadata: {name: settings}
