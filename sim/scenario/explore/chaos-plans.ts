@@ -20,8 +20,8 @@ interface Mix {
   readonly kinds: readonly ChaosKind[];
   /** By default. Faults that last take more time. */
   readonly faults: number;
-  /** The workload's load is dense, and the run short. */
-  readonly isDense?: true;
+  /** If given, the workload's load is dense, and the run lasts only about so long. */
+  readonly denseSeconds?: number;
 }
 
 export type ChaosTitle =
@@ -63,15 +63,16 @@ const replyPauses: Mix = { title: 'pauses at replies', kinds: ['reply-pauses'], 
 /** It ends once each service has had its stop. */
 const longStops: Mix = { title: 'long stops', kinds: ['long-stops'], faults: 12 };
 /** A bug of concurrency needs no fault, and faults would only thin out the load. */
-const denseLoad: Mix = { title: 'dense load', kinds: [], faults: 0, isDense: true };
+const denseLoad: Mix = { title: 'dense load', kinds: [], faults: 0, denseSeconds: 8 };
+/** It costs about as much as a run with faults, with which it takes turns. */
+const longDenseLoad: Mix = { ...denseLoad, denseSeconds: 24 };
 /** While a server is slow, its callers overlap, give up and follow each other on one connection. */
 const denseDelays: Mix = {
   title: 'dense load with delays',
   kinds: ['pauses', 'bad-networks', 'slow-disks'],
   faults: 8,
-  isDense: true,
+  denseSeconds: 8,
 };
-const denseSeconds = 8;
 /** A violation doesn't end a workload's run. With fewer faults, every mix has had its turn within minutes. */
 const shortened = (mix: Mix): Mix => ({ ...mix, faults: mix.faults / 2 });
 const mixesOfValues: readonly Mix[] = [
@@ -104,7 +105,9 @@ function mixesFor({ workload, testTemplate }: Scenario, calm: ScenarioResult): r
   if (workload !== undefined) {
     const fitting = mixesOfValues.filter(({ kinds }) => calm.hasReplies !== false || !kinds.some(isReplyKind));
     // Transactions and registers are mostly about concurrency.
-    return workload.kind === 'values' ? fitting : fitting.flatMap((mix) => (mix === denseLoad ? [] : [denseLoad, mix]));
+    return workload.kind === 'values'
+      ? fitting
+      : fitting.flatMap((mix) => (mix === denseLoad ? [] : [longDenseLoad, mix]));
   }
   // A template's first run may not have drawn the commands that write.
   return calm.crashPoints === undefined && testTemplate === undefined ? mixesWithoutFiles : mixes;
@@ -118,7 +121,7 @@ export function chaosMoves(scenario: Scenario, calm: ScenarioResult, { faultsMax
     const seed = calm.seed + index + 1;
     const timing = { atSeconds: 0, forSeconds: 0, aftermathSeconds: 0 };
     const mix = faultsMax === 0 && scenario.workload !== undefined ? denseLoad : (turns[index % turns.length] as Mix);
-    if (mix.isDense)
+    if (mix.denseSeconds !== undefined)
       return {
         kind: mix.title,
         ...timing,
@@ -161,7 +164,7 @@ function forLongRun(given: ScenarioInput, seconds: number, chaos: NonNullable<Sc
 }
 
 /** It is too short for the scenario's own faults and steps, and so for what they are expected to bring about. */
-function forDenseRun(given: ScenarioInput, { faults, kinds }: Mix, faultsMax = faults): ScenarioInput {
+function forDenseRun(given: ScenarioInput, { faults, kinds, denseSeconds }: Mix, faultsMax = faults): ScenarioInput {
   const expect = (given.expect ?? []).flatMap(({ neverPrints, pod, after }) =>
     neverPrints === undefined || after !== undefined ? [] : { neverPrints, ...(pod && { pod }) },
   );
