@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { explore } from '../../sim/index.ts';
+import { excerptsOf } from '../../sim/scenario/examine/excerpts.ts';
 import { chaosMoves } from '../../sim/scenario/explore/chaos-plans.ts';
 import { scenarioOf } from '../../sim/scenario/explore/plans.ts';
 import { loadScenario } from '../../sim/scenario/load.ts';
@@ -138,6 +139,12 @@ test("a dense run has none of the scenario's faults, and comes first for a regis
   ]);
   const alone = chaosMoves(await loadScenario(shelf('')), await run(shelf('')), { also: [] });
   assert.not(alone.some(({ kind }) => kind.includes('replies')));
+});
+
+test("shrinking begins with the first fault of the value's story, in a short run", () => {
+  const faults = [2, 20, 40, 60].map((at) => ({ at: `${at}s`, disconnect: `pod web-${at}` }));
+  const [first] = excerptsOf({ nodes: [], duration: '70s' }, faults, 62_000, 19_990);
+  assert.equal(first, { faults: [{ at: '1s', disconnect: 'pod web-20' }], duration: '11s' });
 });
 
 test('a search shrinks its findings only after its last run', async () => {

@@ -12,6 +12,7 @@ const excerpts = [
   { rounds: 4, skipped: 0, tries: 2 },
   { rounds: 8, skipped: 0, tries: 2 },
 ];
+const suspectTries = 3;
 const aftermathMs = 8_000;
 
 const msOf = (time: unknown): number => duration.safeParse(time).data ?? 0;
@@ -20,11 +21,14 @@ const timeText = (ms: number): string => `${Math.round(ms) / 1000}s`;
 /**
  * The last few faults before the failure, moved to the beginning of a short run. Removing a fault shifts all that
  * follows, so each excerpt is tried at several times. `faults` have one time each, and are in its order.
+ *
+ * A workload may read a value long after the fault that harmed it. So the first fault after `wellUntilMs` comes first.
  */
 export function excerptsOf(
   scenario: ScenarioInput,
   faults: readonly WrittenFault[],
   failedAtMs: number,
+  wellUntilMs: number = Infinity,
 ): Partial<ScenarioInput>[] {
   const { expect = [], changes = [] } = scenario;
   const leastMs = Math.max(0, ...expect.map(({ after }) => msOf(after)), ...changes.map(({ at }) => msOf(at)));
@@ -44,10 +48,17 @@ export function excerptsOf(
   }
 
   const fitting = excerpts.filter((each) => each.rounds + each.skipped <= rounds.length && each.rounds < rounds.length);
-  return fitting.flatMap(({ rounds: count, skipped, tries }) => {
-    const kept = rounds.slice(-count - skipped, rounds.length - skipped).flat();
-    return Array.from({ length: tries }, (_, attempt) => moved(kept, attempt));
-  });
+  const suspect = rounds.find((round) =>
+    round.some(({ at, for: length }) => msOf(at) + msOf(length) + 1 >= wellUntilMs),
+  );
+  const choices = [
+    ...(suspect === undefined ? [] : [{ kept: suspect, tries: suspectTries }]),
+    ...fitting.map(({ rounds: count, skipped, tries }) => ({
+      kept: rounds.slice(-count - skipped, rounds.length - skipped).flat(),
+      tries,
+    })),
+  ];
+  return choices.flatMap(({ kept, tries }) => Array.from({ length: tries }, (_, attempt) => moved(kept, attempt)));
 }
 
 /** Holds and damage belong to the fault that follows them. */

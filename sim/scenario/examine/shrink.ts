@@ -87,7 +87,8 @@ export async function shrinkScenario(full: FailingRun, options: ShrinkOptions): 
     const single = await singleFaults(full.scenario, failedAtMs, full.isDrawn === true);
     if (single === null) return false;
     const canMove = full.isDrawn && full.scenario.exitCodeFrom === undefined && single.every(({ when }) => !when);
-    if (canMove && (await adopt(excerptsOf(full.scenario, single, failedAtMs))) !== null) return true;
+    const { since = Infinity } = full.result.expectations.find(({ expected }) => keys.includes(expected)) ?? {};
+    if (canMove && (await adopt(excerptsOf(full.scenario, single, failedAtMs, since * 1000))) !== null) return true;
     const isSame =
       full.isDrawn &&
       single.length === full.scenario.faults?.length &&

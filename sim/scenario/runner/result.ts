@@ -171,6 +171,8 @@ export interface ExpectationResult {
   readonly passed: boolean;
   /** When the line that decided it was printed. */
   readonly at?: number;
+  /** For a workload: the last time at which all was still well with the value. */
+  readonly since?: number;
   /** The first words of a forbidden line. They tell apart the bugs that one check reports. */
   readonly wording?: string;
   /** Only if it failed. */

@@ -36,7 +36,8 @@ export function verdictsOf(workload: Workload, played: Played, timeline: Timelin
     const anomaly = anomalies.find((each) => each.kind === kind);
     if (anomaly === undefined) return isComplete ? { expected, actual: 'held', passed: true } : [];
     const at = toExactSeconds(anomaly.atMs - timeline.originMs);
-    return { expected, actual: anomaly.summary, passed: false, at, story: storyOf(anomaly, timeline) };
+    const since = toExactSeconds(Math.max(anomaly.sinceMs - timeline.originMs, 0));
+    return { expected, actual: anomaly.summary, passed: false, at, since, story: storyOf(anomaly, timeline) };
   });
   if (!isComplete) return verdicts;
   const count = `${arrivals} in ${counted(steps, workload.kind === 'transactions' ? 'transaction' : 'call')}`;
