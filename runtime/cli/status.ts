@@ -85,7 +85,7 @@ function verdict(found: PeerStatus): string {
       + 'If they are lost for good, run `shoal recover`.';
   }
   const { survives, survival } = found;
-  if (found.members.length === 1) return pc.yellow('The cluster has one member, and is down whenever that is.');
+  if (found.members.length === 1) return pc.yellow('The cluster has one member, so it is down whenever that machine is.');
   if (survives === 0) return pc.yellow('The loss of one more voter would stop writes.');
   const reservation = reservationOf(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
   const text = reservation === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(reservation);

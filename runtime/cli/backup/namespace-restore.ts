@@ -63,7 +63,7 @@ async function restoreBackup(restore: Restore, flags: NamespaceRestoreFlags): Pr
   async function beforeChanges(): Promise<void> {
     if (!isOwn) {
       computer().console.log(
-        `This sets the objects and claims in ${target} back to that. The present volumes are kept.`,
+        `This will set the objects and claims in ${target} back to that. The present volumes are kept.`,
       );
       if (flags.yes !== true) await agreed(target);
     }

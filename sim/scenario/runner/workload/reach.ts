@@ -43,7 +43,7 @@ export function reachOf(cluster: Cluster): ClusterReach {
   /** Both by the pod's uid. */
   const names = new Map<string | undefined, string>();
   const heardMs = new Map<string, number>();
-  const namesakes = new Namesakes();
+  const namesakes = { services: new Namesakes(), pods: new Namesakes() };
   /** The names that have stood for pods, and so never stand for another pod's container. */
   const podNames = new Set<string>();
   let stoppedMs = -Infinity;
@@ -89,7 +89,7 @@ export function reachOf(cluster: Cluster): ClusterReach {
       const inPods = podNames.has(name) ? ofService : running;
       const named = inPods.filter((each) => each.name === name);
       const found = named.length > 0 ? named : ofService.filter((each) => each.name === containerOf(each.pod));
-      const meant = namesakes.choose(service, found, ({ pod }) => pod);
+      const meant = namesakes.pods.choose(service, found, ({ pod }) => pod);
       return meant[random.below(meant.length)];
     },
     serverName(uid, sinceMs) {
@@ -112,14 +112,14 @@ const namesOf = (state: State, pod: Pod): (string | undefined)[] => [
 ];
 
 /** As cluster DNS answers, except that a short name may be in any namespace, and may also be a workload's or a pod's. */
-function addressesOf(state: State, host: string, namesakes: Namesakes): string[] {
+function addressesOf(state: State, host: string, namesakes: Record<'services' | 'pods', Namesakes>): string[] {
   if (/^[\d.]+$/.test(host)) return [host];
   const name = host.replace(`.${clusterDomain}`, '').replace(/\.svc$/, '');
   const pods = list<Pod>(state, resources.pods).filter(isActive);
   const ipsOf = (some: readonly Pod[]): string[] => some.flatMap(({ status }) => status?.podIP || []);
   const services = list<Service>(state, resources.services);
   const ofName = services.filter(({ metadata }) => metadata.name === name || metadata.name === serviceNameFor(name));
-  const meant = namesakes.choose(name, ofName, (service) => service);
+  const meant = namesakes.services.choose(name, ofName, (service) => service);
   for (const service of services) {
     const { metadata, spec } = service;
     const spellings = [metadata.name, `${metadata.name}.${metadata.namespace}`];
@@ -136,5 +136,5 @@ function addressesOf(state: State, host: string, namesakes: Namesakes): string[]
     if (member !== undefined) return ipsOf([member]);
   }
   const named = pods.filter((pod) => namesOf(state, pod).includes(objectName(name)) || pod.spec.hostname === name);
-  return ipsOf(namesakes.choose(name, named, (pod) => pod));
+  return ipsOf(namesakes.pods.choose(name, named, (pod) => pod));
 }
