@@ -51,20 +51,23 @@ const empty = new Uint8Array(0);
 export function createLink(options: LinkOptions): Link {
   const { counters, sentFrameBytesMax = options.frameBytesMax } = options;
   const attached: Attached[] = [];
+  let current: Attached | undefined;
   let queue: Uint8Array[] = [];
   let queueBytes = 0;
   let scheduled = false, closed = false;
   let batching: NodeJS.Timeout | null = null;
 
-  /** The one that was heard last: of a machine that lost its power, older streams look as open as before. */
+  /**
+   * Frames on two streams can overtake each other, so the link stays with one until it closes or misses a keepalive.
+   * Then it takes the one that was heard last.
+   */
   function usable(): Attached | undefined {
-    let best: Attached | undefined;
-    for (const way of attached) {
-      const { status, writeStatus } = way.stream;
-      if (status !== 'open' || writeStatus !== 'writable') continue;
-      if (best === undefined || way.silentTicks < best.silentTicks) best = way;
+    if (current !== undefined && !isWritable(current)) current = undefined;
+    if (current !== undefined && current.silentTicks <= keepaliveTicks + 1) return current;
+    for (const way of attached.filter(isWritable)) {
+      if (current === undefined || way.silentTicks < current.silentTicks) current = way;
     }
-    return best;
+    return current;
   }
 
   /**
@@ -117,6 +120,7 @@ export function createLink(options: LinkOptions): Link {
   function detach(way: Attached): void {
     const at = attached.indexOf(way);
     if (at >= 0) attached.splice(at, 1);
+    if (current === way) current = undefined;
   }
   function broken(way: Attached, why: string): void {
     detach(way);
@@ -151,6 +155,8 @@ export function createLink(options: LinkOptions): Link {
       spareWindowUpdates(stream);
       const way = { stream, silentTicks: 0, idleTicks: keepaliveTicks };
       attached.push(way);
+      // The streams of a machine that lost its power look as open as before, so the newest is the one to trust.
+      current = way;
       listen(way);
       // Says at once that this end has let the other one in.
       if (options.keepalive) write(way, [empty], frameHeaderBytes);
@@ -188,10 +194,13 @@ export function createLink(options: LinkOptions): Link {
     close() {
       closed = true;
       attached.length = 0;
+      current = undefined;
       queue = [];
       queueBytes = 0;
     },
   };
 }
+
+const isWritable = ({ stream }: Attached): boolean => stream.status === 'open' && stream.writeStatus === 'writable';
 
 const asError = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
