@@ -4,7 +4,8 @@
 //
 //     npm run trial witness -- [--release FOLDER] [--images FOLDER] [reboot]
 //
-// Needs root on Debian, and what `.ci/run --install` installs. It uses the images of the trial `applications`.
+// The 20 s limit assumes an idle machine. Needs root on Debian, and what `.ci/run --install` installs. It uses the images
+// of the trial `applications`.
 
 import { loadavg } from 'node:os';
 import { resolve } from 'node:path';
@@ -45,6 +46,12 @@ const author = createAuthor(site, stage.download);
 const faultsMs = [];
 const rows = [];
 
+/** The trial goes on, so that its table is complete. */
+function fail(reason) {
+  say(`FAIL ${reason}`);
+  process.exitCode = 1;
+}
+
 /** Returns how long the site took to accept a post again, and how many attempts failed. */
 async function survive(title, strike) {
   const hosts = await stage.settledHosts();
@@ -59,7 +66,7 @@ async function survive(title, strike) {
   await author.stop();
   const outcome = { ms: backMs - faultMs, failures: author.failures() - failuresBefore };
   const { posts, lostPosts, uploads, damagedUploads } = await author.audit(faultsMs);
-  if (lostPosts.length + damagedUploads.length > 0) process.exitCode = 1;
+  if (lostPosts.length + damagedUploads.length > 0) fail(`${title}: posts were lost, or uploads damaged`);
   const losses = [`${lostPosts.length} of ${posts}`, `${damagedUploads.length} of ${uploads}`];
   rows.push([title, (outcome.ms / 1000).toFixed(1), String(outcome.failures), ...losses, loadavg()[0].toFixed(1)]);
   say(rows.at(-1).join(' | '));
@@ -92,9 +99,10 @@ await runTrial(trial, async () => {
   await small.setSlow(true);
   await site.install();
   assert.is(await witness.run(`which ${engines} || true`), '', 'the witness got an engine');
-  if ((await survive('cut of the witness', cutWitness)).failures > 0) process.exitCode = 1;
+  if ((await survive('cut of the witness', cutWitness)).failures > 0) fail('requests failed without the witness');
   for (const server of [a, b]) {
-    if ((await survive(`cut of ${server.name}`, server.cut)).ms > backWithinMs) process.exitCode = 1;
+    const { ms } = await survive(`cut of ${server.name}`, server.cut);
+    if (ms > backWithinMs) fail(`without ${server.name}, the site took over ${backWithinMs / 1000} s to come back`);
     await stage.type('shoal status');
     server.heal();
   }
