@@ -290,7 +290,10 @@ function deaths(on: On, name: string): void {
     const own = mark += 1, script = `sleep ${own}; :`;
     const ran = kubectl(peer, websockets, ['exec', name, '--', 'sh', '-c', script]);
     // kubectl's own words have the number, too, but not as a word of its own.
-    await until('it sleeps', () => sleepers(own) > 0, 30_000);
+    let ended: Output | undefined;
+    void ran.then((output) => { ended = output; });
+    await until('it sleeps', () => ended !== undefined || sleepers(own) > 0, 30_000);
+    assert.is(ended, undefined, `${named(websockets)}: kubectl ended early: ${ended?.stderr}`);
     // Docker tells the program's number a moment after it runs.
     await pause(500);
     return { ran, gone: () => until('nothing sleeps', () => sleepers(own) === 0, 20_000) };
@@ -314,6 +317,9 @@ function deaths(on: On, name: string): void {
     await asked.start();
     await until('both are there', async () =>
       (await asked.api.nodes()).every(({ ready }) => ready === 'True'), 30_000);
+    // The nodes may still be Ready from before the kill, while the peers have yet to find each other.
+    await until('it can be reached again', async () =>
+      (await kubectl(asked, 'true', ['exec', name, '--', 'echo'])).code === 0, 30_000);
   });
 
   on('kill -9 of the peer that runs the pod: the client hears of it, the program ends', async (cluster) => {
