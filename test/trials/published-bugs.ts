@@ -113,5 +113,7 @@ await runTrial(trial, async () => {
     const answers = [found?.repeats, found?.isFixed].map((is) => (is ? 'yes' : 'NO'));
     if (answers.includes('NO')) process.exitCode = 1;
     rows.push([bug.id, bug.faulty, bug.fixed, String(found?.runs ?? 'MISSED'), ...answers]);
+    // The whole trial takes over half an hour, and may be interrupted.
+    console.log(rows.at(-1)?.join(' | '));
   }
 });
