@@ -33,6 +33,6 @@ export const kubeletLimits = {
   containerLogBytesMax: 10 * 1024 * 1024,
   logStreamsMax: 256,
   logChunkBytes: 32 * 1024,
-  /** Containers whose out-of-memory event is remembered, in case Docker leaves it out of their state. */
+  /** Containers whose out-of-memory event is remembered, in case the engine leaves it out of their state. */
   oomEventsKept: 1_024,
 } as const;

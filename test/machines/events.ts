@@ -1,6 +1,7 @@
 // What happens to a machine in its owner's hands. Each event begins with a site that serves.
 
 import assert from 'node:assert/strict';
+import type { Pod } from '../../cluster/objects/types.ts';
 import { until } from '../until.ts';
 import { patienceMs } from './guest.ts';
 import type { Guest } from './guest.ts';
@@ -52,14 +53,14 @@ export const events: Readonly<Record<string, Event>> = {
   },
   'out-of-memory': {
     allows: 'nothing',
-    async happen(_guest, { type }) {
-      await assert.rejects(type('kubectl -n ledger exec deployment/web -- /bin/ledger leak'));
-      await until(
-        'the whole container to end',
-        () => type('kubectl -n ledger get pods -o yaml | grep OOMKilled'),
-        patienceMs,
-      );
-    },
+    happen: (guest, stage) =>
+      expectOomKill(guest, stage, () =>
+        assert.rejects(stage.type('kubectl -n ledger exec deployment/web -- /bin/ledger leak')),
+      ),
+  },
+  'out-of-memory-unseen': {
+    allows: 'nothing',
+    happen: (guest, stage) => expectOomKill(guest, stage, (id) => guest.run(leakBehindShim(id))),
   },
   'upgrade-qemu': {
     allows: 'nothing',
@@ -130,6 +131,36 @@ export const events: Readonly<Record<string, Event>> = {
  */
 const appendThenCommit = (data: string): string =>
   `cd ${data}; kill -STOP $(pidof shoal-syncer); printf first >notes; sync notes; printf ' second' >>notes; touch notes; sync .`;
+
+/** On a busy machine, systemd can remove the container's cgroup before the engine's shim has read why it ended. */
+const leakBehindShim = (id: string): string => `
+pid=$(docker inspect --format {{.State.Pid}} ${id})
+shim=$(ps -o ppid= $pid) cgroup=/sys/fs/cgroup$(cut -d: -f3 /proc/$pid/cgroup)
+cp /proc/$pid/root/bin/ledger /tmp/
+kill -STOP $shim
+sh -c "echo \\$\\$ >$cgroup/cgroup.procs; exec /tmp/ledger leak" || :
+timeout 60 sh -c "while [ -d $cgroup ]; do sleep 0.1; done"
+kill -CONT $shim`;
+
+/** After `exhaust`, the web server's whole container must end as OOMKilled. */
+async function expectOomKill(
+  { run }: Guest,
+  { type }: Stage,
+  exhaust: (id: string) => Promise<unknown>,
+): Promise<void> {
+  const id = await run('docker ps -q --no-trunc --filter name=shoal_web_web');
+  await exhaust(id);
+  async function findEnd(): Promise<{ reason?: string } | undefined> {
+    const { items } = JSON.parse(await type('kubectl -n ledger get pods -o json')) as { items: Pod[] };
+    return items
+      .flatMap(({ status }) => status?.containerStatuses ?? [])
+      .flatMap(({ state, lastState }) => [state?.terminated, lastState?.terminated])
+      .find((end) => end?.containerID?.endsWith(id));
+  }
+  await until('the whole container to end', findEnd, patienceMs);
+  await until('the reason OOMKilled', async () => (await findEnd())?.reason === 'OOMKilled');
+  console.log(`  Docker says OOMKilled: ${await run(`docker inspect --format {{.State.OOMKilled}} ${id}`)}`);
+}
 
 /** What systemd prints about processes that have outlasted their units and ignore SIGTERM. */
 const lingering = /Waiting for process.*qemu|SIGKILL to PID.*qemu/;

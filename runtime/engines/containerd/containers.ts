@@ -33,6 +33,7 @@ import { userNamespaceOf } from './user-namespaces.ts';
 import { graceSecondsOf } from '../shared/grace.ts';
 import { runTool } from '../../host/command.ts';
 import { signalNumbers } from '../../../cluster/objects/values/signals.ts';
+import { MissedOomKills } from '../shared/missed-oom-kills.ts';
 import { isPodCgroup, weighPodOf } from '../shared/pod-cgroup.ts';
 import { thawed } from '../../host/thawed.ts';
 
@@ -55,6 +56,7 @@ export class Containers {
   readonly #logs: LogFiles;
   readonly #podLogs: PodLogs | undefined;
   readonly #userOf = createUserCache();
+  readonly #missed = new MissedOomKills();
 
   constructor(cri: CriClient, owner: string, sandboxes: Sandboxes, logs: LogFiles, podLogs?: PodLogs) {
     this.#cri = cri;
@@ -203,6 +205,10 @@ export class Containers {
   }
 
   async factOf(container: Container): Promise<ContainerFact> {
+    return this.#missed.correct(await this.#reportedFactOf(container), container.labels[label.cgroupParent] ?? '');
+  }
+
+  async #reportedFactOf(container: Container): Promise<ContainerFact> {
     const { id, labels, exitCode } = container;
     // A container in an unknown state may still run, so it must not be replaced before it has been stopped.
     const state =

@@ -15,6 +15,8 @@ import { createMessageFile, firstBytes, logBytesMax, logLinesMax, removeMessageF
 import { featuresOf } from './features.ts';
 import { readOciSpec } from './oci-spec.ts';
 import { createUserCache } from '../shared/container-users.ts';
+import { killedExitCode, MissedOomKills } from '../shared/missed-oom-kills.ts';
+import { pathOfSlice } from '../shared/namespace-cgroup.ts';
 
 /** What Docker says of a container, with its last words. */
 export type FactOf = (info: Dockerode.ContainerInspectInfo) => Promise<ContainerFact>;
@@ -30,14 +32,13 @@ export interface Messages {
   signalled(id: string): void;
 }
 
-const killedExitCode = 137;
-
 export function openMessages(docker: Dockerode, dir: string): Messages {
   const home = join(dir, 'messages');
   mkdirSync(home, { recursive: true, mode: 0o711 });
   const pathOf = (name: string): string => join(home, name.replace(/^\//, ''));
   const outOfMemory = new Set<string>(), signalled = new Set<string>();
   const userOf = createUserCache();
+  const missed = new MissedOomKills();
   async function lastWords(info: Dockerode.ContainerInspectInfo): Promise<string> {
     const said = firstBytes(pathOf(info.Name));
     const labels: Labels = info.Config.Labels;
@@ -47,7 +48,8 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
   return {
     async factOf(info) {
       const said = lifeOf(info) === 'exited' ? await lastWords(info) : '';
-      const fact = { ...containerFact(info, said), ...await userOf(info.Id, () => readOciSpec(info)) };
+      const own = missed.correct(containerFact(info, said), pathOfSlice(info.HostConfig.CgroupParent ?? ''));
+      const fact = { ...own, ...await userOf(info.Id, () => readOciSpec(info)) };
       if (info.State.ExitCode === killedExitCode && outOfMemory.has(info.Id)) return { ...fact, oomKilled: true };
       if (fact.state === 'exited' && signalled.has(info.Id)) return { ...fact, signalled: true };
       const isDiscarded = info.State.Running && !info.HostConfig.Memory && !(await featuresOf(docker)).limitsMemory;

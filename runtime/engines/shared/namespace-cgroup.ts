@@ -31,6 +31,13 @@ export const isNamespaceCgroup = (path: string): boolean =>
 export const childCgroupPath = (parent: string, name: string): string =>
   parent.endsWith('.slice') ? `${parent}/${basename(parent, '.slice')}-${name}.slice` : `${parent}/${name}`;
 
+/** The path of the slice with this name. Any other cgroup is named by its path already. */
+export function pathOfSlice(name: string): string {
+  if (!name.endsWith('.slice')) return name;
+  const [top, ...levels] = basename(name, '.slice').split('-');
+  return levels.reduce(childCgroupPath, `/${top}.slice`);
+}
+
 /** The numbers of pods that are starting, and the removals that are under way, by the namespace's cgroup. */
 const starts = new Map<string, number>();
 const removals = new Map<string, Promise<void>>();
