@@ -42,10 +42,11 @@ export interface Link {
   close(): void;
 }
 
-interface Attached { readonly stream: Stream; silentTicks: number; idleTicks: number }
+interface Attached { readonly stream: Stream; silentTicks: number; idleTicks: number; ageTicks: number }
 
 const keepaliveTicks = Math.ceil(limits.keepaliveMs / limits.linkTendMs);
 const silenceTicksMax = Math.ceil(limits.streamSilenceMsMax / limits.linkTendMs);
+const sameDialTicks = 2;
 const empty = new Uint8Array(0);
 
 export function createLink(options: LinkOptions): Link {
@@ -58,12 +59,12 @@ export function createLink(options: LinkOptions): Link {
   let batching: NodeJS.Timeout | null = null;
 
   /**
-   * Frames on two streams can overtake each other, so the link stays with one until it closes or misses a keepalive.
-   * Then it takes the one that was heard last.
+   * Frames on two streams can overtake each other, so the link stays with one for as long as it lasts. Then it takes
+   * the one that was heard last.
    */
   function usable(): Attached | undefined {
-    if (current !== undefined && !isWritable(current)) current = undefined;
-    if (current !== undefined && current.silentTicks <= keepaliveTicks + 1) return current;
+    if (current !== undefined && isWritable(current)) return current;
+    current = undefined;
     for (const way of attached.filter(isWritable)) {
       if (current === undefined || way.silentTicks < current.silentTicks) current = way;
     }
@@ -153,10 +154,11 @@ export function createLink(options: LinkOptions): Link {
     attach(stream) {
       if (closed || stream.status !== 'open') return;
       spareWindowUpdates(stream);
-      const way = { stream, silentTicks: 0, idleTicks: keepaliveTicks };
+      const way = { stream, silentTicks: 0, idleTicks: keepaliveTicks, ageTicks: 0 };
       attached.push(way);
-      // The streams of a machine that lost its power look as open as before, so the newest is the one to trust.
-      current = way;
+      // The streams of a machine that lost its power look as open as before, so a newer one takes over. But two that
+      // come together are those of peers that dialled each other at once.
+      if (current === undefined || !options.keepalive || current.ageTicks > sameDialTicks) current = way;
       listen(way);
       // Says at once that this end has let the other one in.
       if (options.keepalive) write(way, [empty], frameHeaderBytes);
@@ -185,6 +187,7 @@ export function createLink(options: LinkOptions): Link {
       for (const way of [...attached]) {
         way.silentTicks += 1;
         way.idleTicks += 1;
+        way.ageTicks += 1;
         if (way.silentTicks > silenceTicksMax) broken(way, `silent for ${limits.streamSilenceMsMax} ms`);
         else if (way.idleTicks >= keepaliveTicks && !way.stream.writableNeedsDrain) {
           write(way, [empty], frameHeaderBytes);

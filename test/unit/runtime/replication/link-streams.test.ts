@@ -58,35 +58,46 @@ for (const busy of ['older', 'newer'] as const) {
       if (tick % keepaliveTicks === 0) for (const stream of Object.values(streams)) stream.hear();
       carriers.add(await link.send());
     }
-    assert.equal([...carriers], ['newer']);
+    assert.equal([...carriers], ['older']);
   });
 }
 
-test('a new stream takes over at once, since the older may be left from before a power cut', async () => {
+test('a stream that comes seconds later takes over, since the older may be left from before a power cut', async () => {
   const link = openLink();
   link.attach('older');
+  for (let tick = 0; tick < 3; tick++) link.tend();
   assert.is(await link.send(), 'older');
   link.attach('newer');
   assert.is(await link.send(), 'newer');
 });
 
-test('a stream that misses a keepalive gives way to one that is heard, for good', async () => {
+test('the second stream of a simultaneous dial does not take over', async () => {
   const link = openLink();
-  const [older, newer] = [link.attach('older'), link.attach('newer')];
-  for (let tick = 0; tick < keepaliveTicks + 2; tick++) link.tend();
-  assert.is(await link.send(), 'newer', 'while both are silent');
-  older.hear();
-  assert.is(await link.send(), 'older', 'once the older is heard');
+  link.attach('older');
+  assert.is(await link.send(), 'older');
   link.tend();
-  newer.hear();
-  assert.is(await link.send(), 'older', 'once the newer is heard again');
+  link.attach('newer');
+  assert.is(await link.send(), 'older');
+});
+
+test('a stream is given up only once it has been silent for too long', async () => {
+  const link = openLink();
+  link.attach('older');
+  const newer = link.attach('newer');
+  for (let tick = 0; tick <= limits.streamSilenceMsMax / limits.linkTendMs; tick++) {
+    assert.is(await link.send(), 'older');
+    newer.hear();
+    link.tend();
+  }
+  assert.is(await link.send(), 'newer');
 });
 
 test('the other stream takes over from one that closes', async () => {
   const link = openLink();
-  link.attach('older');
-  link.attach('newer').close();
-  assert.is(await link.send(), 'older');
+  const older = link.attach('older');
+  link.attach('newer');
+  older.close();
+  assert.is(await link.send(), 'newer');
 });
 
 test.run();
