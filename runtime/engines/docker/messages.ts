@@ -48,7 +48,8 @@ export function openMessages(docker: Dockerode, dir: string): Messages {
   return {
     async factOf(info) {
       const said = lifeOf(info) === 'exited' ? await lastWords(info) : '';
-      const own = missed.correct(containerFact(info, said), pathOfSlice(info.HostConfig.CgroupParent ?? ''));
+      const podCgroup = pathOfSlice(info.HostConfig.CgroupParent ?? '');
+      const own = missed.correct(containerFact(info, said), podCgroup, signalled.has(info.Id));
       const fact = { ...own, ...await userOf(info.Id, () => readOciSpec(info)) };
       if (info.State.ExitCode === killedExitCode && outOfMemory.has(info.Id)) return { ...fact, oomKilled: true };
       if (fact.state === 'exited' && signalled.has(info.Id)) return { ...fact, signalled: true };

@@ -10,12 +10,17 @@ import { isPodCgroup } from './pod-cgroup.ts';
 
 export const killedExitCode = 137;
 
+/** How long after a kill a busy engine may take to notice the exit. */
+const exitDelayMsMax = 10_000;
+
 interface Reading {
   readonly kills: number;
   readonly atMs: number;
+  /** The two readings between which the count last rose. */
+  readonly rise?: { readonly afterMs: number; readonly beforeMs: number } | undefined;
 }
 
-/** Blames a container if it was killed, and its pod's count has risen since the last exit in that pod. */
+/** Blames a container if it got SIGKILL about when its pod's count rose. */
 export class MissedOomKills {
   readonly #root: string;
   readonly #nowMs: () => number;
@@ -30,25 +35,32 @@ export class MissedOomKills {
     this.#sinceMs = nowMs();
   }
 
-  /** Must be shown every container, since a pod that is older than this peer may have had kills already. */
-  correct(fact: ContainerFact, podCgroup: string): ContainerFact {
-    if (isPodCgroup(podCgroup)) this.#check(fact, podCgroup);
-    return this.#victims.has(fact.id) ? { ...fact, oomKilled: true } : fact;
-  }
-
-  #check(fact: ContainerFact, podCgroup: string): void {
-    const ofNewPod = fact.startedAtMs > this.#sinceMs ? { kills: 0, atMs: this.#sinceMs } : undefined;
-    const last = this.#readings.get(podCgroup) ?? ofNewPod;
-    const isNewExit = fact.state === 'exited' && fact.finishedAtMs > (last?.atMs ?? 0);
-    if (last !== undefined && !isNewExit) return;
-    const kills = this.#killsIn(podCgroup);
-    this.#readings.delete(podCgroup);
-    this.#readings.set(podCgroup, { kills, atMs: this.#nowMs() });
-    if (last !== undefined && kills > last.kills && fact.exitCode === killedExitCode) this.#victims.add(fact.id);
+  /**
+   * Must be shown the running containers too, because each call reads the count, and so narrows down when it rose.
+   * `wasSignalled` says that the engine has sent the container a signal, which explains its end.
+   */
+  correct(fact: ContainerFact, podCgroup: string, wasSignalled: boolean = false): ContainerFact {
+    if (!isPodCgroup(podCgroup)) return fact;
+    const reading = this.#read(podCgroup, fact);
+    if (!wasSignalled && endedWithRise(fact, reading)) this.#victims.add(fact.id);
     for (const kept of [this.#readings, this.#victims]) {
       const [oldest = ''] = kept.keys();
       if (kept.size > kubeletLimits.oomEventsKept) kept.delete(oldest);
     }
+    return this.#victims.has(fact.id) ? { ...fact, oomKilled: true } : fact;
+  }
+
+  #read(podCgroup: string, { startedAtMs }: ContainerFact): Reading {
+    // A pod that is older than this peer may have had kills already.
+    const ofNewPod = startedAtMs > this.#sinceMs ? { kills: 0, atMs: this.#sinceMs } : undefined;
+    const last: Reading | undefined = this.#readings.get(podCgroup) ?? ofNewPod;
+    const kills = this.#killsIn(podCgroup);
+    const atMs = this.#nowMs();
+    const rise = last !== undefined && kills > last.kills ? { afterMs: last.atMs, beforeMs: atMs } : last?.rise;
+    // The pods that were seen last are the last to be forgotten.
+    this.#readings.delete(podCgroup);
+    this.#readings.set(podCgroup, { kills, atMs, rise });
+    return { kills, atMs, rise };
   }
 
   #killsIn(podCgroup: string): number {
@@ -60,4 +72,9 @@ export class MissedOomKills {
       return 0;
     }
   }
+}
+
+function endedWithRise({ state, exitCode, startedAtMs, finishedAtMs }: ContainerFact, { rise }: Reading): boolean {
+  if (rise === undefined || state !== 'exited' || exitCode !== killedExitCode) return false;
+  return startedAtMs < rise.beforeMs && finishedAtMs > rise.afterMs && finishedAtMs < rise.beforeMs + exitDelayMsMax;
 }
