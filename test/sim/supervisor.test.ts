@@ -134,7 +134,7 @@ testWith(['cppcheck', 'clang-format-14'])('its sources are formatted, and the li
 
 onLinux("calls give Linux's answers, on a volume and in the root", async () => {
   const { lines, warnings } = await run(['python3 /app/calls.py', 'cd /tmp; python3 /app/calls.py']);
-  assert.equal([lines, warnings], [['21 cases', '21 cases'], []]);
+  assert.equal([lines, warnings], [['22 cases', '22 cases'], []]);
 });
 
 testWith(['python3', 'ip'], process.getuid?.() === 0 ? '' : 'the comparison with Linux needs root')(
@@ -146,7 +146,7 @@ testWith(['python3', 'ip'], process.getuid?.() === 0 ? '' : 'the comparison with
     const command = ['--net', '--ipc', 'sh', '-ec', script, resolve('test/sim/supervisor/calls.py')];
     const { stdout } = spawnSync('unshare', command, { cwd: folder, encoding: 'utf8' });
     rmSync(folder, { recursive: true });
-    assert.is(stdout, '21 cases\n');
+    assert.is(stdout, '22 cases\n');
   },
 );
 

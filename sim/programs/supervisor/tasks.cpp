@@ -36,6 +36,7 @@ Thread &addThread(pid_t realId, const Thread *creator, bool isNewProcess) {
   thread->id = statusField(realProcFile(realId, "status"), "NSpid");
   thread->realId = realId;
   if (thread->id == 0) giveUp("can't run, because the simulator could not find its process in /proc");
+  thread->affinity = creator ? creator->affinity : cpuMask();
   if (creator) {
     thread->credentials = creator->credentials;
     thread->process = creator->process;

@@ -197,6 +197,8 @@ struct Thread {
   pid_t realId = 0;
   std::shared_ptr<Process> process;
   Credentials credentials;
+  /** The mask of CPUs that it has chosen. Only sched_getaffinity shows it, and it has no effect. */
+  uint64_t affinity = 0;
   Position position = Position::InProgram;
   /** As they were when the call began. */
   Registers registers;

@@ -304,6 +304,15 @@ def a_group_reaches_all_its_members():
     assert [[link.recv(9), link.recv(9)] for link in members] == [[b'group', b'all']] * 2
 
 
+@case
+def the_chosen_cpus_are_remembered_and_inherited():
+    last = {max(os.sched_getaffinity(0))}
+    os.sched_setaffinity(0, last)
+    assert error_of(os.sched_setaffinity, 0, []) == 'EINVAL'
+    assert os.sched_getaffinity(0) == last
+    assert finish(start(lambda: os._exit(os.sched_getaffinity(0) != last))) == 0
+
+
 for each in cases:
     os.mkdir(each.__name__)
     code = finish(start(lambda: (os.chdir(each.__name__), each())))

@@ -42,16 +42,22 @@ long getCpu(Thread &thread, Address cpu, Address node) {
 }
 
 long getAffinity(Thread &thread, int id, unsigned size, Address to) {
-  uint64_t mask = cpuMask();
-  if (size < sizeof mask) return -EINVAL;
-  if (id != 0 && !findThread(id)) return -ESRCH;
-  store(thread, to, mask);
-  return sizeof mask;
+  if (size < sizeof thread.affinity) return -EINVAL;
+  const Thread *target = id == 0 ? &thread : findThread(id);
+  if (!target) return -ESRCH;
+  store(thread, to, target->affinity);
+  return sizeof thread.affinity;
 }
 
 long setAffinity(Thread &thread, int id, unsigned size, Address from) {
-  if (id != 0 && !findThread(id)) return -ESRCH;
-  return size > 0 && (load<uint8_t>(thread, from) & cpuMask()) ? 0 : -EINVAL;
+  Thread *target = id == 0 ? &thread : findThread(id);
+  if (!target) return -ESRCH;
+  uint64_t mask = 0;
+  for (unsigned at = 0; at < size && at < sizeof mask; at++)
+    mask |= uint64_t{load<uint8_t>(thread, from + at)} << 8 * at;
+  if (!(mask & cpuMask())) return -EINVAL;
+  target->affinity = mask & cpuMask();
+  return 0;
 }
 
 long getTimeSlice(Thread &thread, Address to) {
