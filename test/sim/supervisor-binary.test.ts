@@ -14,7 +14,23 @@ const hasSameCompilers = installedCompilers('supervisor') === readRecord().super
 if (!hasSameCompilers)
   console.log('SKIP the supervisor was built by other compilers, so only its checksums are compared');
 
+/** Those of RHEL 9, the oldest system with glibc 2.34. */
+const newestVersions = { GLIBC: '2.34', GLIBCXX: '3.4.29', CXXABI: '1.3.13' };
+
 for (const [architecture, program] of Object.entries(supervisorPrograms)) {
+  test(`the supervisor for ${architecture} needs no library that is newer than the manual says`, () => {
+    const text = brotliDecompressSync(Buffer.from(program, 'base64')).toString('latin1');
+    const needs = [...text.matchAll(/\b(GLIBC|GLIBCXX|CXXABI)_([\d.]+)/g)];
+    const tooNew = needs.filter(
+      ([, name, version]) => version.localeCompare(newestVersions[name], 'en', { numeric: true }) > 0,
+    );
+    assert.ok(needs.length > 0);
+    assert.equal(
+      tooNew.map(([need]) => need),
+      [],
+    );
+  });
+
   (hasSameCompilers ? test : test.skip)(
     `a fresh build of the supervisor for ${architecture} equals the stored one`,
     () => {

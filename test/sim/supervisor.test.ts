@@ -116,7 +116,7 @@ test('each of its binaries takes at most 500 KB', () => {
 testWith(['cppcheck', 'clang-format-14'])('its sources are formatted, and the linter finds nothing', () => {
   const checks = [
     '--enable=warning,portability',
-    '--std=c++20',
+    '--std=c++23',
     '--library=posix',
     '-D__x86_64__',
     '--error-exitcode=1',

@@ -6,7 +6,7 @@ set -eu
 cd "$(dirname "$0")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-flags="-Os -nostdlib -static -ffreestanding -fno-stack-protector -fno-asynchronous-unwind-tables -fno-pie -no-pie
+flags="-std=gnu2x -Os -nostdlib -static -ffreestanding -fno-stack-protector -fno-asynchronous-unwind-tables -fno-pie -no-pie
   -fno-builtin -fcf-protection=none -Wall -Wextra -Wl,--build-id=none -Wl,-z,noseparate-code -Wl,-z,norelro -s"
 
 # program NAME prints NAME.c, compiled, as a TypeScript constant.

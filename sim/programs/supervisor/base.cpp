@@ -3,6 +3,11 @@
 
 #include <cstdarg>
 
+// Newer headers expect this function in the shared library. The libstdc++ of Debian 12 or Ubuntu 22.04 lacks it.
+#if _GLIBCXX_RELEASE >= 13
+template void std::string::_M_replace_cold(char *, size_t, const char *, size_t, size_t);
+#endif
+
 void fail(int code) { throw CallError{code}; }
 
 long orFail(long result) {

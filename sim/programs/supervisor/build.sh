@@ -1,6 +1,6 @@
 #!/bin/sh
 # Compiles the supervisor for amd64 and arm64 into binary.ts, which is kept in the repository. Needs gcc and g++ for
-# both, such as Debian's g++-aarch64-linux-gnu on amd64.
+# both: GCC 16, and Debian's g++-aarch64-linux-gnu on amd64. That may be GCC 12, which knows C23 only as gnu2x.
 # `build.sh FILE FLAG…` makes one plain executable with these flags instead, such as one with sanitizers. It is for this
 # computer, or for the ARCHITECTURE in the environment.
 set -eu
@@ -24,7 +24,7 @@ compile() {
     *) echo "build.sh: the architecture must be amd64 or arm64, not $architecture" >&2 && exit 2 ;;
   esac
   [ "$architecture" != "$own" ] || prefix=''
-  bare="$bare $warnings -s -nostdlib -fno-stack-protector"
+  bare="$bare -std=gnu2x $warnings -s -nostdlib -fno-stack-protector"
 
   "${prefix}gcc" -O2 $bare -shared -fPIC -mgeneral-regs-only -o "$work/vdso.so" vdso/vdso.c \
     "-Wl,-T,vdso/vdso.ld,-T,processor/$architecture.ld,--build-id=none,--hash-style=both,-soname=linux-vdso.so.1"
@@ -39,7 +39,7 @@ compile() {
 
   # As one unit, the standard library's headers are read only once.
   printf '#include "%s"\n' *.cpp calls/*.cpp code/*.cpp files/*.cpp network/*.cpp "processor/$architecture.cpp" |
-    "${prefix}g++" -std=gnu++20 -fsigned-char $warnings -I"$work" -Wl,--build-id=none,-z,now "$@" -o "$output" -x c++ -
+    "${prefix}g++" -std=gnu++23 -fsigned-char $warnings -I"$work" -Wl,--build-id=none,-z,now "$@" -o "$output" -x c++ -
 }
 
 if [ $# -gt 0 ]; then
