@@ -4,7 +4,7 @@
 #     shoal sim run --run-images . --seeds 2
 services:
   tickets:
-    image: python:3.13-slim
+    image: python:3.15-slim
     command: python3 -u /app/tickets.py
     volumes: [../programs/python/tickets.py:/app/tickets.py:ro, data:/data]
   tester:

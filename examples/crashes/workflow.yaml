@@ -21,7 +21,7 @@ jobs:
           fetch-depth: 2
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Install Shoal
         run: |

@@ -31,7 +31,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Install Shoal
         run: npm install --global --ignore-scripts "${SHOAL_PACKAGE:?Set the repository variable SHOAL_PACKAGE}"

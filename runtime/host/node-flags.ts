@@ -15,12 +15,12 @@ export const nodeFlags = [
 ] as const;
 
 /**
- * The V8 of Node 24 collects garbage in haste, with a step at each new buffer, once 64 MB of buffers came
+ * The V8 of Node 26 collects garbage in haste, with a step at each new buffer, once 64 MB of buffers came
  * since the last time: with 100,000 pods that held up the event loop for 0.6 s, now and again. Told so, it
- * counts them with the rest of the heap, as later versions always do (they don't know the flag any more).
+ * counts them with the rest of the heap. A later version may not know the flag, and would complain.
  */
 export function countBuffersWithHeap(): void {
-  if (!process.versions.v8.startsWith('13.')) return;
+  if (!process.versions.node.startsWith('26.')) return;
   setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 

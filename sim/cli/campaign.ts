@@ -45,7 +45,7 @@ export function manifestText(flags: CampaignFlags): string {
   return [
     `# Runs seeds ${flags.seeds.join('..')} in ${flags.completions} parts: kubectl apply -f this.`,
     '# Needs Kubernetes 1.29 or later. An image with `shoal` on its path, after `npm pack`:',
-    '#     FROM node:24-slim',
+    '#     FROM node:26-slim',
     '#     COPY shoal-*.tgz /tmp/',
     '#     RUN npm install --global /tmp/shoal-*.tgz',
     `# Which parts failed: kubectl get job ${flags.name} -o jsonpath='{.status.failedIndexes}'`,

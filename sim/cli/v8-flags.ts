@@ -2,12 +2,15 @@
 
 import { setFlagsFromString } from 'node:v8';
 
+/** V8 renames and drops its flags from version to version, and complains of those that it doesn't know. */
+const hasTunedV8 = process.versions.node.startsWith('26.');
+
 /**
  * A run spreads its time over thousands of functions, and by default V8 spends a sixth of an hour's run on optimizing
  * those that never repay it. This comes after the imports, because cached code is valid only under the same flags.
  */
 export function optimizeLater(runsPrograms = false): void {
-  if (process.versions.v8.startsWith('13.')) {
+  if (hasTunedV8) {
     setFlagsFromString('--invocation-count-for-maglev=2000');
     setFlagsFromString('--invocation-count-for-turbofan=50000');
   }
@@ -19,7 +22,7 @@ export function optimizeLater(runsPrograms = false): void {
  * are large buffers, and by default V8 collects its whole heap after every 64 MB of those.
  */
 export function tuneForImages(): void {
-  if (!process.versions.v8.startsWith('13.')) return;
+  if (!hasTunedV8) return;
   setFlagsFromString('--invocation-count-for-maglev=500');
   setFlagsFromString('--invocation-count-for-turbofan=10000');
   setFlagsFromString('--external-memory-accounted-in-global-limit');

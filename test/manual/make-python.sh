@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a stand-in for the image python:3.13-slim from Debian's Python and BusyBox.
+# Makes a stand-in for the image python:3.15-slim from Debian's Python and BusyBox.
 # It already has Antithesis' SDK, so `pip install` succeeds without a network.
 set -eu
 root=$(mktemp -d) library=/usr/lib/$(readlink /usr/bin/python3)
@@ -16,4 +16,4 @@ for applet in sh sleep test; do ln -s busybox "bin/$applet"; done
 ln -s /bin/busybox usr/bin/env
 mkdir -m 1777 tmp
 chmod 755 .
-tar -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - python:3.13-slim
+tar -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - python:3.15-slim

@@ -4,7 +4,7 @@
 //     containerd   the same with Docker's containerd image store, BusyBox, and QEMU without native AIO;
 //                  from Docker 29 on, also with its nftables backend
 //     clients      what drives kubectl or Helm, with Debian testing's kubectl
-//     node         the tests of `npm test`, and the slower scenarios and unit tests, on a newer Node
+//     node         the tests of `npm test`, and the slower scenarios and unit tests, on the newest Node
 //
 //     npm run test:newer -- [--round NAME] [--only WORD]… [--serial]   the last two as for test/run.ts
 //     npm run test:newer -- --suite sid --fresh                        another release of Debian; download again

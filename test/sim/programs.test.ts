@@ -75,7 +75,7 @@ test('a Node.js is refused only if its bindings fail the self-test', async () =>
   writeFileSync(join(dir, 'fails.cjs'), "console.log('failed: TCP: no such method'); console.log('checked')");
   assert.match(
     await rejection(checkBindings(join(dir, 'fails.cjs'))),
-    /use Node.js 24 or 26. The self-test failed: TCP: no such/,
+    /use Node.js 26. The self-test failed: TCP: no such/,
   );
 });
 
@@ -448,9 +448,6 @@ test('a program that is missing or in another language is refused', async () => 
   );
 });
 
-const sim = (node, ...args) =>
-  spawnSync(node, ['sim/main.ts', 'run', ...args], { encoding: 'utf8', env: { ...process.env, TZ: 'Asia/Tokyo' } });
-
 test("the example's bug is found, and the fix that it describes passes that seed", async () => {
   const copy = join(dir, 'example');
   cpSync('examples/programs', copy, { recursive: true });
@@ -466,29 +463,17 @@ test("the example's bug is found, and the fix that it describes passes that seed
 });
 
 const hasRegistry = hasNpmRegistry();
-if (!hasRegistry) console.log('SKIP programs on Node.js 26, and the database example: no npm registry is in reach');
+if (!hasRegistry) console.log('SKIP the database example: no npm registry is in reach');
 
-(hasRegistry ? test : test.skip)('on Node.js 26 the bindings pass, and so does the database example', () => {
+(hasRegistry ? test : test.skip)('the database example passes', () => {
   const copy = join(dir, 'online');
   cpSync('examples/programs', copy, { recursive: true });
-  const name = `node-${process.platform}-${process.arch}`;
   const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-  execFileSync('npm', ['install', ...flags, `${name}@26.15.1`], { cwd: join(copy, 'database'), stdio: 'pipe' });
-  const node = join(copy, 'database', 'node_modules', name, 'bin', 'node');
-  const expect = [{ prints: 'checked' }, { neverPrints: 'failed' }];
-  const scenario = {
-    ...base,
-    outcomes: 'calm',
-    root: process.cwd(),
-    images: [{ program: selfTest }],
-    manifests: [pod('p', [])],
-    expect,
-  };
-  writeFileSync(join(copy, 'self-test.json'), JSON.stringify(scenario));
-  for (const file of ['self-test.json', 'database/tickets.yaml']) {
-    const { status, stdout, stderr } = sim(node, join(copy, file));
-    assert.is(status, 0, stdout + stderr);
-  }
+  execFileSync('npm', ['install', ...flags], { cwd: join(copy, 'database'), stdio: 'pipe' });
+  const args = ['sim/main.ts', 'run', join(copy, 'database/tickets.yaml')];
+  const env = { ...process.env, TZ: 'Asia/Tokyo' };
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
+  assert.is(status, 0, stdout + stderr);
 });
 
 test.run();

@@ -55,7 +55,7 @@ Maintainer: The Shoal project <shoal@localhost>
 Installed-Size: ${kibibytes}
 Section: admin
 Priority: optional
-Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, init-system-helpers, conntrack, iproute2, iptables, nftables, wireguard-tools
+Depends: libc6 (>= 2.28), libstdc++6, libatomic1, libgcc-s1, init-system-helpers, conntrack, iproute2, iptables, nftables, wireguard-tools
 Recommends: docker.io | docker-ce | containerd | containerd.io, iputils-arping, wireguard-go
 Suggests: containernetworking-plugins, e2fsprogs, qemu-system-common, qemu-utils, restic
 Description: Kubernetes without a master

@@ -20,6 +20,7 @@ const packageNames = {
   wg: { 'apt-get': 'wireguard-tools', dnf: 'wireguard-tools' },
   'wireguard-go': { 'apt-get': 'wireguard-go', dnf: null },
   tar: { 'apt-get': 'tar', dnf: 'tar' },
+  libatomic: { 'apt-get': 'libatomic1', dnf: 'libatomic' },
   dockerd: { 'apt-get': 'docker.io', dnf: 'moby-engine' },
   containerd: { 'apt-get': 'containerd', dnf: 'containerd' },
   cni: { 'apt-get': 'containernetworking-plugins', dnf: 'containernetworking-plugins' },
@@ -34,6 +35,9 @@ type Need = keyof typeof packageNames;
 const managers = ['apt-get', 'dnf'] as const;
 type Manager = (typeof managers)[number];
 
+/** Every machine needs these. Node links to libatomic. */
+const basics: readonly Need[] = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', 'libatomic'];
+
 /** A machine is still set up if its distribution lacks the package for one of these. */
 const features: Readonly<Record<string, readonly Need[]>> = {
   'replicated volumes': ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4'],
@@ -43,7 +47,7 @@ const features: Readonly<Record<string, readonly Need[]>> = {
 
 /** The programs for which a name on the PATH is proof enough. */
 export const programs: readonly string[] = [
-  ...Object.keys(packageNames).filter((name) => name !== 'cni' && name !== 'arping'),
+  ...Object.keys(packageNames).filter((name) => !['cni', 'arping', 'libatomic'].includes(name)),
   ...managers,
 ];
 
@@ -67,7 +71,7 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
   const manager = managerOf(has),
     engine = engineFor(has, runtime);
   const tunnel: Need[] = !has.has('wireguard') && manager === 'apt-get' ? ['wireguard-go'] : [];
-  const required = packagesFor(['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', ...engine, ...tunnel], has);
+  const required = packagesFor([...basics, ...engine, ...tunnel], has);
   if (manager === undefined) {
     if (required.length === 0) return null;
     throw new Error(`it has neither apt-get nor dnf; install ${required.join(', ')} there first`);

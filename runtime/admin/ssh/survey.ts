@@ -24,7 +24,8 @@ export interface Survey {
   readonly routedAddress: string | null;
   /**
    * The programs that it has, of those that matter. `cni` and `wireguard` stand for the plugins and the kernel's
-   * module, and `arping` for that of iputils. Also `other-arping`, `docker-snap` and `enterprise-linux`.
+   * module, and `arping` for that of iputils. Also `libatomic`, `other-arping`,
+   * `docker-snap` and `enterprise-linux`.
    */
   readonly has: ReadonlySet<string>;
   /** How far its clock is ahead of this computer's. */
@@ -65,6 +66,7 @@ say system "$(. /etc/os-release && echo "$PRETTY_NAME")"
 [ ! -e ${lockFile} ] || flock -n ${lockFile} true || { echo "waiting for an earlier run to finish"; flock ${lockFile} true; }
 for program in ${programs.join(' ')}; do if command -v $program >/dev/null; then say has $program; fi; done
 if arping -V 2>&1 | grep -q iputils; then say has arping; elif command -v arping >/dev/null; then say has other-arping; fi
+if /sbin/ldconfig -p 2>/dev/null | grep -qF libatomic.so.1; then say has libatomic; fi
 [ ! -e /snap/bin/docker ] || say has docker-snap
 ! grep -qs '^PLATFORM_ID=.*platform:el' /etc/os-release || say has enterprise-linux
 for folder in /opt/cni/bin /usr/lib/cni /usr/libexec/cni; do [ ! -x $folder/bridge ] || say has cni; done

@@ -6,7 +6,7 @@
 // stream, not the peer its memory; after `request-closed` nothing more is sent for that request.
 
 import { createSecureServer } from 'node:http2';
-import type { Http2SecureServer } from 'node:http2';
+import type { Http2SecureServer, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -349,7 +349,7 @@ function secureServer(options: TlsOptions, serve: Serve): Http2SecureServer {
   // The listener above makes Node put its compatibility layer on every stream; HTTP/1.1 does without.
   secure.removeAllListeners('stream');
   // Behind the flags come the headers as they were sent; Node's types don't say so.
-  secure.on('stream', (stream, headers, ...more: readonly unknown[]) => {
+  secure.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...more: readonly unknown[]) => {
     // It is told of in a later turn than it came: its connection may have broken since.
     if (stream.session?.destroyed !== false) return;
     serve(http2Exchange(stream, headers, more[1] as readonly string[]));

@@ -3,9 +3,11 @@
 import type Dockerode from 'dockerode';
 import { existsSync } from 'node:fs';
 import { release } from 'node:os';
-import { Duplex, Transform } from 'node:stream';
+import { Transform } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import { overlaps, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { Backend } from '../../../cluster/ports/traffic.ts';
+import { joinStreams } from '../../host/join-streams.ts';
 import type { EngineReach } from '../../network/engine-reach.ts';
 import { readRoutes } from '../../network/podnetwork/host.ts';
 import { label } from '../shared/labels.ts';
@@ -53,7 +55,7 @@ async function dial(docker: Dockerode, { ip, port }: Backend): Promise<Duplex> {
     .getContainer(sandbox.Id)
     .exec({ Cmd: ['/tiny', 'dial', String(port), ip], AttachStdin: true, AttachStdout: true });
   const stream = await exec.start({ hijack: true, stdin: true });
-  const connection = Duplex.from({ writable: stream, readable: stream.pipe(stripFrameHeaders()) });
+  const connection = joinStreams(stream.pipe(stripFrameHeaders()), stream);
   return connection.on('close', () => stream.destroy());
 }
 

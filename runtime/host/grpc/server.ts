@@ -1,8 +1,10 @@
 // A gRPC server on a Unix socket.
 
 import { rm } from 'node:fs/promises';
-import { Duplex, pipeline } from 'node:stream';
+import { pipeline } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import type grpc from '@grpc/grpc-js';
+import { joinStreams } from '../join-streams.ts';
 import { loadGrpc } from '../libraries.ts';
 import { authorityRewriter } from './authority.ts';
 import { decode, encode } from './schema.ts';
@@ -45,7 +47,7 @@ export function acceptGrpc(implementations: readonly Implementation[]): GrpcAcce
   function accept(connection: Duplex): void {
     // A failure destroys both streams, and so ends the session.
     const readable = pipeline(connection, authorityRewriter(), () => undefined);
-    injector.injectConnection(Duplex.from({ readable, writable: connection }).on('error', () => undefined));
+    injector.injectConnection(joinStreams(readable, connection).on('error', () => undefined));
   }
   return { accept, close: () => server.forceShutdown() };
 }

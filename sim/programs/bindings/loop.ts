@@ -34,9 +34,9 @@ let hasAnnouncedExit = false;
 export function startLoop(): void {
   // The real loop delivers messages between ports, one round later.
   const { postMessage } = MessagePort.prototype;
-  MessagePort.prototype.postMessage = function (...args: Parameters<typeof postMessage>) {
+  MessagePort.prototype.postMessage = function (...args: unknown[]) {
     hasPostedMessage = true;
-    postMessage.apply(this, args);
+    Reflect.apply(postMessage, this, args);
   };
   schedule(step);
 }

@@ -139,7 +139,7 @@ class TCP {
     return ip === undefined ? errnoOf('ENETUNREACH') : this.connect(completion, ip, port);
   }
 
-  /** Node 24 passes the write's request. Node 26 passes null, and expects one back if the write has to wait. */
+  /** If Node passes no request for the write, it expects one back when the write has to wait. */
   writeBuffer(given: Completion | null, data: ArrayBufferView): number | Completion {
     if (this.#writeError !== undefined) return errnoOf(this.#writeError);
     for (const chunk of chunksOf(data)) tell('send', this.#id, chunk);

@@ -41,14 +41,8 @@ function resolutionsOf({ file, mountTargets }: Pick<ProcessSetup, 'file' | 'moun
   return log;
 }
 
-const transformFlag = '--experimental-transform-types';
-
-/** Node.js 26 only strips types. */
-export const canTransformTypes = (): boolean => process.allowedNodeEnvironmentFlags.has(transformFlag);
-
 export function startThread(setup: Omit<ProcessSetup, 'resolutions' | 'codeCache'>, heapBytesMax: number): Thread {
   source ??= threadScript();
-  const transforms = setup.transformsTypes && !setup.hasCompiler && canTransformTypes();
   const hasStarted = new Int32Array(new SharedArrayBuffer(4));
   // The thread sets its variables itself. Node would act on some of them, such as NODE_OPTIONS.
   const worker = new Worker(`{${starter}}`, {
@@ -65,12 +59,12 @@ export function startThread(setup: Omit<ProcessSetup, 'resolutions' | 'codeCache
     // Unless these are piped, nothing is sent to the thread in real time.
     stdout: true,
     stderr: true,
-    execArgv: ['--expose-internals', '--no-warnings', ...(transforms ? [transformFlag] : [])],
+    execArgv: ['--expose-internals', '--no-warnings'],
     name: setup.hostname,
     resourceLimits: { maxOldGenerationSizeMb: heapBytesMax / 2 ** 20 },
   });
   let error: Error | undefined;
-  worker.on('error', (thrown) => {
+  worker.on('error', (thrown: Error) => {
     error = thrown;
   });
   worker.on('message', ([bytes, module]: [number, unknown]) => {

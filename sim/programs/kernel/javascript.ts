@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { env } from 'node:process';
 import { sdkVariables } from '../../world/antithesis/environment.ts';
-import { canTransformTypes, startThread } from '../bindings/thread.ts';
+import { startThread } from '../bindings/thread.ts';
 import { programLimits } from '../limits.ts';
 import { Mailbox } from '../protocol/mailbox.ts';
 import type { NodeFlag } from '../protocol/messages.ts';
@@ -35,8 +35,7 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
 
   const compiler = kernel.outcomes.followsRelease08 ? undefined : compilerCallsFor(file, imageRoot);
   if (compiler === undefined && !kernel.outcomes.followsRelease08 && transformsTypes(spec)) {
-    const how = canTransformTypes() ? 'transformed' : 'only stripped';
-    plan.report('note', `has neither tsx nor ts-node installed, so Node.js ${how} its types`);
+    plan.report('note', 'has neither tsx nor ts-node installed, so Node.js only stripped its types');
   }
 
   function launch(): Channel {
@@ -70,7 +69,6 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
       // Cached code has no counters.
       compileCache: coverageFile === undefined ? env['NODE_COMPILE_CACHE'] || undefined : undefined,
       hasCompiler: compiler !== undefined,
-      transformsTypes: transformsTypes(spec),
       coverageFile,
       debugging: kernel.watcher?.debuggingOf?.(plan.pod, spec.name),
     };

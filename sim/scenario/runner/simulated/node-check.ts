@@ -1,4 +1,4 @@
-// Programs rest on Node's internal bindings, which change between versions. The tests cover some versions. On any other,
+// Programs rest on Node's internal bindings, which change between versions. The tests cover one version. On any other,
 // the bindings are tried before the first program runs.
 
 import { extname } from 'node:path';
@@ -8,7 +8,7 @@ import { BadInput } from '../../../world/artefact.ts';
 import { loadScenario } from '../../load.ts';
 import { withCluster } from './cluster.ts';
 
-const testedMajors = ['24', '26'];
+const testedMajor = 26;
 /** One node is ready long before. */
 const clusterStartMs = 5_000;
 /** The self-test takes about two simulated seconds. */
@@ -22,7 +22,7 @@ let checked: Promise<void> | undefined;
 
 /** Rejects with `BadInput` if programs can't run on this Node.js. */
 export async function requireWorkingBindings(): Promise<void> {
-  if (testedMajors.includes(process.versions.node.split('.')[0] ?? '')) return;
+  if (process.versions.node.startsWith(`${testedMajor}.`)) return;
   checked ??= checkBindings(selfTest);
   await checked;
 }
@@ -33,7 +33,7 @@ export async function checkBindings(program: string): Promise<void> {
   if (failure === undefined && lines.includes('checked')) return;
   throw new BadInput(
     `programs can't run in the simulator on Node.js ${process.version}, whose internals differ; ` +
-      `use Node.js ${testedMajors.join(' or ')}. The self-test ${failure?.replace(/^Uncaught/, 'threw') ?? 'did not finish'}`,
+      `use Node.js ${testedMajor}. The self-test ${failure?.replace(/^Uncaught/, 'threw') ?? 'did not finish'}`,
   );
 }
 

@@ -136,7 +136,7 @@ test('nothing changes before every machine is checked and the user has agreed', 
       world.printed.at(-1),
       [
         'On b:',
-        'install nftables, iptables, conntrack, wireguard-tools, containernetworking-plugins',
+        'install nftables, iptables, conntrack, wireguard-tools, libatomic1, containernetworking-plugins',
         `install Shoal 0.11.0 from ${world.dir}/shoal-0.11.0-linux-arm64.tar.gz`,
         "allow Shoal's ports and its pods' traffic in firewalld",
         'join "shoal" as a member',
@@ -246,7 +246,7 @@ test('a newcomer tries live members at their own addresses, and at those that th
 });
 
 test('a machine keeps the engine that it has, and gets Docker if it has none', () => {
-  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', ...extras],
+  const base = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'tar', 'libatomic', ...extras],
     names = (has, runtime) => missingPackages(new Set([...base, ...has]), runtime)?.names;
   assert.equal(names(['apt-get'], 'auto'), ['docker.io', 'wireguard-go']);
   assert.equal(names(['dnf', 'dockerd'], 'containerd'), ['containerd', 'containernetworking-plugins']);
@@ -255,6 +255,12 @@ test('a machine keeps the engine that it has, and gets Docker if it has none', (
   assert.throws(() => names(['apt-get', 'docker-snap', 'containerd'], 'auto'), /Docker is a snap/);
   assert.throws(() => names(['dnf', 'enterprise-linux'], 'auto'), /has no Docker; install it from Docker's repository/);
   assert.is(names(['dnf', 'enterprise-linux', 'dockerd'], 'auto'), undefined);
+});
+
+test('a machine gets the library that Node needs', () => {
+  const has = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'wireguard', 'tar'];
+  const names = (manager) => missingPackages(new Set([...has, manager]), 'none').names;
+  assert.equal([names('apt-get'), names('dnf')], [['libatomic1'], ['libatomic']]);
 });
 
 test("a machine that can't run a release is refused with the reason", () => {

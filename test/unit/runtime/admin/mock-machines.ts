@@ -11,7 +11,19 @@ import { createAuthority, issueServing } from '../../../../runtime/api/http/cert
 
 export const base64 = (text) => Buffer.from(text).toString('base64');
 export const extras = ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4', 'restic', 'arping'];
-const tools = ['apt-get', 'nft', 'ip', 'iptables', 'conntrack', 'wg', 'wireguard', 'tar', 'dockerd', ...extras];
+const tools = [
+  'apt-get',
+  'nft',
+  'ip',
+  'iptables',
+  'conntrack',
+  'wg',
+  'wireguard',
+  'tar',
+  'libatomic',
+  'dockerd',
+  ...extras,
+];
 
 export async function withMachines(use) {
   const dir = mkdtempSync(join(tmpdir(), 'shoal-add-test-')),
