@@ -54,12 +54,13 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      - run: npm ci && npm link
+      # npm lacks some versions of Node for Macs.
+      - run: npm ci --ignore-scripts && npm link --ignore-scripts
       - run: cd "$RUNNER_TEMP" && shoal sim --seed 7
       - run: npm run release
       - name: Test the client and the simulator
         run: >-
-          npx node test/run.ts --only unit/runtime/client/ --only unit/runtime/admin/add --only unit/runtime/admin/deploy/translate
+          node test/run.ts --only unit/runtime/client/ --only unit/runtime/admin/add --only unit/runtime/admin/deploy/translate
           --only unit/sim/ --only test/scenario/
 
   install:

@@ -1,12 +1,12 @@
 // `sim scale`: a large cluster, its pods, and the death of its leader and a share of its machines, with what
 // each took in simulated and in real time.
 
-import { setFlagsFromString } from 'node:v8';
 import { Command } from 'commander';
 import { limits } from '../../cluster/limits.ts';
 import type { Traffic } from '../swarm/scale-traffic.ts';
 import type { ScalePhase } from '../swarm/scale.ts';
 import { integer, minutes, seed } from './options.ts';
+import { countBuffersWithHeap } from './v8-flags.ts';
 
 interface ScaleFlags {
   readonly seed: number; readonly peers: number; readonly pods: number; readonly oneInDies: number;
@@ -33,8 +33,7 @@ async function scale(flags: ScaleFlags, command: Command): Promise<void> {
   if (members > peers) command.error('error: --members must not exceed --peers');
   if (members > limits.membersMax) command.error(`error: a cluster has at most ${limits.membersMax} members; add --members 5`);
   const { runScale } = await import('../swarm/scale.ts');
-  // Else V8 looks through the whole heap each time that 64 MB of bytes were used beside it: all the time.
-  setFlagsFromString('--external-memory-accounted-in-global-limit');
+  countBuffersWithHeap();
   const startedMs = performance.now();
   const world = runScale({
     ...flags, nowMs: () => performance.now(), onPhase: (phase) => console.log(phaseText(phase)),

@@ -19,13 +19,18 @@ export function optimizeLater(runsPrograms = false): void {
 
 /**
  * Comes after `optimizeLater`. Linux programs take tens of thousands of turns through the same few functions. Their files
- * are large buffers, and by default V8 collects its whole heap after every 64 MB of those.
+ * are large buffers.
  */
 export function tuneForImages(): void {
   if (!hasTunedV8) return;
   setFlagsFromString('--invocation-count-for-maglev=500');
   setFlagsFromString('--invocation-count-for-turbofan=10000');
-  setFlagsFromString('--external-memory-accounted-in-global-limit');
+  countBuffersWithHeap();
+}
+
+/** By default, V8 collects its whole heap after every 64 MB of new buffers. */
+export function countBuffersWithHeap(): void {
+  if (hasTunedV8) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /** Programs' threads are short-lived, so they start with room in their heaps, and optimize only what is really hot. */

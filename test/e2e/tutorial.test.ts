@@ -12,6 +12,7 @@ import { until } from './cluster.ts';
 import { patienceMs } from './host-cluster.ts';
 import { needingHosts, startHosts } from './hosts.ts';
 import { needingQemu } from './replicated-claim.ts';
+import { librariesOf } from './system-libraries.ts';
 
 /** Debian's redis-server is a link to this program, whose package starts no service. */
 const redis = spawnSync('which', ['redis-check-rdb'], { encoding: 'utf8' }).stdout?.trim();
@@ -122,7 +123,7 @@ async function makeImages(host) {
   const root = join(host.dir, 'redis');
   mkdirSync(join(root, 'bin'), { recursive: true });
   copyFileSync(redis, join(root, 'bin', 'redis-server'));
-  execFileSync('cp', ['-L', '--parents', ...execFileSync('ldd', [redis], { encoding: 'utf8' }).match(/\/\S+/g), root]);
+  execFileSync('cp', ['-L', '--parents', ...librariesOf([redis]), root]);
   await host.ok(['sh', '-c', `tar -C ${root} -c . | docker import - ${redisImage}`]);
 }
 

@@ -5,6 +5,8 @@ set -eu
 root=$(mktemp -d) library=/usr/lib/$(readlink /usr/bin/python3)
 trap 'rm -rf "$root"' EXIT
 packages=$root/usr/lib/python3/dist-packages
+# The image has no loader cache, so it needs the system's own libraries, not a newer compiler's.
+export LD_LIBRARY_PATH="/lib/$(uname -m)-linux-gnu"
 # shellcheck disable=SC2046 — a list of words
 cp -L --parents /usr/bin/python3 /bin/busybox $(ldd /usr/bin/python3 /bin/busybox "$library"/lib-dynload/*.so 2>/dev/null | grep -o '/[^ ]* ' | sort -u) "$root"
 tar -C / --exclude='config-*' --exclude=test -c "${library#/}" | tar -C "$root" -x

@@ -12,6 +12,7 @@ import { until } from '../e2e/cluster.ts';
 import { patienceMs, shoalCommand, startHostCluster } from '../e2e/host-cluster.ts';
 import { runTrial } from './runner/trial.ts';
 import { stopVolumes } from './volumes/teardown.ts';
+import { librariesOf } from '../e2e/system-libraries.ts';
 
 const postgresBin = globSync('/usr/lib/postgresql/*/bin').sort().at(-1);
 assert(postgresBin !== undefined, 'install the package postgresql');
@@ -119,7 +120,7 @@ async function fails(fault, cause) {
 async function deploy() {
   const programs = ['postgres', 'initdb', 'pg_ctl', 'psql'].map((name) => join(postgresBin, name));
   const modules = globSync(join(postgresBin, '../lib/{plpgsql,dict_snowball}.so'));
-  const libraries = new Set(execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g));
+  const libraries = librariesOf(programs);
   const archive = join(router.dir, 'postgres.tar');
   const files = [
     ...programs,

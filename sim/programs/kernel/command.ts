@@ -65,12 +65,16 @@ export function fileForCommand(
   return Object.entries(commands ?? {}).find(([phrase]) => isNamed(phrase))?.[1];
 }
 
+/** Older versions of Node.js had this flag. Today's refuses to start with it. */
+export const transformFlag = '--experimental-transform-types';
+
 /** Node.js strips types by itself. */
 export const withoutTypeScriptLoaders = (nodeOptions: string): string =>
   nodeOptions
     .replaceAll(/(?:^|\s)-[\w-]+[=\s]+([^-\s]\S*)/g, (flag, value: string) =>
       typeScriptLoaders.test(value) ? '' : flag,
     )
+    .replaceAll(transformFlag, '')
     .trim();
 
 export const isSimulated = ([name]: NodeFlag): boolean => simulatedFlags.includes(name);

@@ -33,7 +33,9 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
     return alias === undefined ? [mount] : [mount, { ...mount, target: namesIn(alias), aliasOf: mount }];
   });
 
-  const compiler = kernel.outcomes.followsRelease08 ? undefined : compilerCallsFor(file, imageRoot);
+  // Release 0.8 had Node.js transform the types of such commands, which it no longer can.
+  const mayCompile = !kernel.outcomes.followsRelease08 || transformsTypes(spec);
+  const compiler = mayCompile ? compilerCallsFor(file, imageRoot) : undefined;
   if (compiler === undefined && !kernel.outcomes.followsRelease08 && transformsTypes(spec)) {
     plan.report('note', 'has neither tsx nor ts-node installed, so Node.js only stripped its types');
   }

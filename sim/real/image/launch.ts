@@ -2,7 +2,7 @@
 // simulator's rules. Any other, such as a probe's, runs as it is written.
 
 import { basename, dirname, join } from 'node:path';
-import { commandOf, fileForCommand, withoutTypeScriptLoaders } from '../../programs/kernel/command.ts';
+import { commandOf, fileForCommand, transformFlag, withoutTypeScriptLoaders } from '../../programs/kernel/command.ts';
 import { imagePaths } from './paths.ts';
 
 /** Its paths are those in the image, and its commands are as the manifests have them. */
@@ -48,7 +48,8 @@ export function launchOf(settings: LaunchSettings, call: Call): Launch {
   const file = join(imagePaths.programs, name);
   if (!call.exists(file)) return { kind: 'exit', code: notFoundCode, message: `${name}: not in a program's image\n` };
   const nodeOptions = withoutTypeScriptLoaders(call.nodeOptions);
-  return { kind: 'run', argv: [file, ...(name === 'node' ? withScriptFound(settings, call) : args)], nodeOptions };
+  const words = name === 'node' ? withScriptFound(settings, call).filter((word) => word !== transformFlag) : args;
+  return { kind: 'run', argv: [file, ...words], nodeOptions };
 }
 
 function programLaunch(settings: LaunchSettings, command: readonly string[], { args, nodeOptions }: Call): Launch {

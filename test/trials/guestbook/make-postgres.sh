@@ -5,6 +5,8 @@ set -eu
 root=$(mktemp -d) home=$(ls -d /usr/lib/postgresql/* | tail -n 1)
 trap 'rm -rf "$root"' EXIT
 programs="$home/bin/postgres $home/bin/initdb $home/bin/psql $home/bin/pg_isready $home/lib/plpgsql.so $home/lib/dict_snowball.so /usr/sbin/pgbouncer"
+# The image has no loader cache, so it needs the system's own libraries, not a newer compiler's.
+export LD_LIBRARY_PATH="/lib/$(uname -m)-linux-gnu"
 # shellcheck disable=SC2046,SC2086 — lists of words
 cp -RL --parents $programs $(ldd $programs | grep -o '/[^ ]* ' | sort -u) /bin/busybox "/usr/share/postgresql/${home##*/}"/[!m]* "$root"
 cd "$root"

@@ -238,12 +238,14 @@ const canIsolate = spawnSync('unshare', [...isolation, 'true']).status === 0;
   assert.equal(started(['./src/worker.js', 'x']), { ...usual, name: 'worker', args: ['x'] });
   assert.equal(started(['node', '-r', '/srv/preload.cjs', 'src/plain.js']), { ...usual, preloads: 1 });
   assert.is(started(['node', 'shares-processes.js'], { isFirst: false }).name, 'server');
-  const preloaded = run(config.Entrypoint, { env: { NODE_OPTIONS: '--import tsx --require ./preload.cjs' } });
+  const NODE_OPTIONS = '--import tsx --require ./preload.cjs --experimental-transform-types';
+  const preloaded = run(config.Entrypoint, { env: { NODE_OPTIONS } });
   assert.is(JSON.parse(preloaded.stdout).options, '--require ./preload.cjs');
   assert.is(preloaded.stderr, 'preloaded\n');
 
   const exec = (...command) => run(command, { isFirst: false });
   assert.is(exec('node', 'check.mjs', 'all').stdout, 'checked all\n');
+  assert.is(exec('node', '--experimental-transform-types', 'check.mjs', 'all').stdout, 'checked all\n');
   assert.is(exec('/bin/sh', '-c', 'test -f .env && cat /srv/.env').stdout, 'A=1');
   assert.is(exec('node', '/app/dist/check.mjs', 'all').stdout, 'checked all\n');
   assert.is(exec('/check', 'some').stdout, 'checked some\n');
