@@ -215,9 +215,10 @@ withC('time never goes back for a thread that was held while it read the clock',
   }));
   const result = await run('/app/awkward watch-clock', { holds: 'none', outcomes: 'calm', faults });
   assert.equal([result.lines, result.faults.length], [[], faults.length]);
-  // The holds cover the whole reading.
-  const areInClock = result.faults.map(({ how }) => how.endsWith('in the vDSO'));
-  assert.equal([areInClock[0], areInClock.includes(true), areInClock.at(-1)], [false, true, false]);
+  // The holds cover the whole reading. The last ones may reach the next.
+  const places = result.faults.map(({ how }) => (how.endsWith('in the vDSO') ? 'clock' : 'program'));
+  const course = places.filter((place, index) => place !== places[index - 1]);
+  assert.equal(course.slice(0, 3), ['program', 'clock', 'program']);
 });
 
 test.run();

@@ -1,6 +1,11 @@
 // A shared library for races.c and awkward.c.
 
-void deposit_in_library(volatile long *balance) { *balance += 1; }
+/** Like `deposit` in races.c. */
+void deposit_in_library(volatile long *balance) {
+  long seen = *balance;
+  __asm__("" : "+r"(seen));
+  *balance = seen + 1;
+}
 
 int twice(int number) { return 2 * number; }
 

@@ -14,7 +14,12 @@ static long own;
 static volatile long *balance = &own;
 static void (*add)(volatile long *);
 
-static void deposit(volatile long *to) { *to += 1; }
+/** The empty statement keeps the compiler from making one instruction of this, which no hold could split. */
+static void deposit(volatile long *to) {
+  long seen = *to;
+  __asm__("" : "+r"(seen));
+  *to = seen + 1;
+}
 
 static void deposit_atomically(volatile long *to) { __atomic_fetch_add(to, 1, __ATOMIC_SEQ_CST); }
 
