@@ -13,14 +13,12 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import * as assert from 'uvu/assert';
 import { printTable } from '../../bench/figures.ts';
-import { runScenario } from '../../sim/index.ts';
+import { explore, runScenario } from '../../sim/index.ts';
 import type { ScenarioResult } from '../../sim/scenario/runner/result.ts';
-import { exploreUntilFound } from '../sim/first-finding.ts';
 import { runTrial } from './runner/trial.ts';
 
 const root = join(import.meta.dirname, '../..');
 const runsMax = 50;
-const runsPerSearch = 10;
 const bugs = [
   { id: 'etcd/13766', faulty: '3.5.0', fixed: '3.5.7', isSearched: true },
   { id: 'etcd/14370', faulty: '3.5.0', fixed: '3.5.7' },
@@ -89,27 +87,21 @@ function trySeeds({ id, faulty, fixed }: (typeof bugs)[number]): Found | undefin
   return { runs: finding.seed, repeats: finding.repeats === true, isFixed };
 }
 
-/** Several searches share the runs, since each new compiler draws anew which seeds are lucky. */
-async function trySearches({ id, faulty, fixed }: (typeof bugs)[number]): Promise<Found | undefined> {
+/** Ends at the first finding, since shrinking it can take half an hour. */
+function search(file: string, runs: number): ReturnType<typeof explore> {
+  const stop = new AbortController();
+  return explore(file, { runImages: true, runs, explainMs: 0, signal: stop.signal, onFinding: () => stop.abort() });
+}
+
+async function trySearch({ id, faulty, fixed }: (typeof bugs)[number]): Promise<Found | undefined> {
   const file = join(root, `examples/bugs/${id}.yaml`);
-  for (let seed = 1; seed <= runsMax / runsPerSearch; seed += 1) {
-    process.env.PATH = pathWith(id, faulty);
-    const { findings, runs } = await exploreUntilFound(file, { runImages: true, seed, runs: runsPerSearch });
-    if (findings[0] === undefined) {
-      console.log(`${id}: the search with seed ${seed} found nothing in ${runs} runs`);
-      continue;
-    }
-    const replay = await runScenario(findings[0].scenario, { runImages: true });
-    if (!showsBug(replay)) return undefined;
-    process.env.PATH = pathWith(id, fixed);
-    const { verdict } = await exploreUntilFound(file, { runImages: true, seed, runs });
-    return {
-      runs: (seed - 1) * runsPerSearch + runs,
-      repeats: replay.repeats === true,
-      isFixed: verdict.exitCode === 0,
-    };
-  }
-  return undefined;
+  process.env.PATH = pathWith(id, faulty);
+  const { findings, runs } = await search(file, runsMax);
+  const replay = findings[0] && (await runScenario(findings[0].scenario, { runImages: true }));
+  if (replay === undefined || !showsBug(replay)) return undefined;
+  process.env.PATH = pathWith(id, fixed);
+  const { verdict } = await search(file, runs);
+  return { runs, repeats: replay.repeats === true, isFixed: verdict.exitCode === 0 };
 }
 
 const rows: string[][] = [];
@@ -122,7 +114,7 @@ const trial = {
 
 await runTrial(trial, async () => {
   for (const bug of chosen) {
-    const found = bug.isSearched ? await trySearches(bug) : trySeeds(bug);
+    const found = bug.isSearched ? await trySearch(bug) : trySeeds(bug);
     const answers = [found?.repeats, found?.isFixed].map((is) => (is ? 'yes' : 'NO'));
     if (answers.includes('NO')) process.exitCode = 1;
     rows.push([bug.id, bug.faulty, bug.fixed, String(found?.runs ?? 'MISSED'), ...answers]);
