@@ -250,14 +250,17 @@ test('clean-up-first: an owner in the foreground goes before its grandchildren',
   const map = (name: string): KubeObject => newborn(
     { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: 'default' } } as never,
     { uid: name, nowWallMs: 0 });
-  const go = (podFirst: boolean, by: Parameters<typeof entryOf>[2]): readonly string[] => {
+  const go = (podFirst: boolean, by: Parameters<typeof entryOf>[2], childLeaves = ''): readonly string[] => {
     const { commit, said } = withPod(), key = (name: string) => keyOf(resources.configMaps, name);
     const top = map('top'), child = ownedBy(top, map('child')), below = ownedBy(child, podOf('below', ''));
     commit([
       { op: 'create', key: key('top'), object: top }, { op: 'create', key: key('child'), object: child },
       { op: 'create', key: podKey('below'), object: below },
     ]);
+    const markChild = update(key('child'), leaving(child, '2026-01-01T00:01:00Z', ['example.com/hold']));
+    if (childLeaves === 'before') commit([markChild]);
     commit([update(key('top'), leaving(top, '2026-01-01T00:01:00Z', ['foregroundDeletion']))]);
+    if (childLeaves === 'after') commit([markChild]);
     if (podFirst) commit([{ op: 'delete', key: podKey('below') }], by);
     commit([{ op: 'delete', key: key('child') }], by);
     commit([{ op: 'delete', key: key('top') }], by);
@@ -266,6 +269,8 @@ test('clean-up-first: an owner in the foreground goes before its grandchildren',
   assert.equal(go(true, { fence: 1 }), []);
   assert.equal(go(false, {}), [], 'a client wants it so');
   assert.equal(go(false, { fence: 1 }), ['clean-up-first']);
+  assert.equal(go(false, { fence: 1 }, 'after'), ['clean-up-first']);
+  assert.equal(go(false, { fence: 1 }, 'before'), [], 'an earlier deletion stays in the background');
 });
 
 test.run();

@@ -43,6 +43,9 @@ export function createGenerationsOracle(
     if (above.length === 0 || isNamespaceLeaving(state, namespace)) return;
     for (const { since, left } of above) {
       for (const [below, place] of own?.left ?? []) left.set(below, place);
+      // As in Kubernetes, a deletion that began earlier, such as an eviction, stays in the background.
+      const earlier = history.objectAt(key, since)?.metadata;
+      if (own === undefined && earlier?.uid === uid && earlier.deletionTimestamp !== undefined) continue;
       for (const { key: place, object: below } of dependents(state, uid)) {
         const wasThere = history.objectAt(place, since)?.metadata.uid === below.metadata.uid;
         if (wasThere && blocks(below, uid)) left.set(below.metadata.uid, place);
