@@ -22,6 +22,7 @@ export const featureLevels = {
   release09: 9,
   release010: 10,
   release011: 11,
+  release012: 12,
 } as const;
 
 export interface LevelRange {
@@ -34,7 +35,7 @@ export interface Release extends LevelRange {
 
 export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
 /** A test keeps the version equal to that of package.json. */
-export const thisRelease: Release = { version: '0.11.0', minLevel: 1, maxLevel: featureLevels.release011 };
+export const thisRelease: Release = { version: '0.12.0', minLevel: 1, maxLevel: featureLevels.release012 };
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 

@@ -105,9 +105,9 @@ jobs:
           npm install --prefix ../drivers pg
           micromamba create --yes --quiet --prefix "$RUNNER_TEMP/gitea" --channel conda-forge --no-deps gitea
           sudo install "$RUNNER_TEMP/gitea/bin/gitea" /usr/local/bin/
-      - name: Check out 0.10.0, for the rolling upgrades
+      - name: Check out 0.11.0, for the rolling upgrades
         run: |
-          git worktree add --detach ../previous 5701831d
+          git worktree add --detach ../previous 86ac081c
           cd ../previous && npm ci
       - name: Take external-dns out of its pinned image
         run: |

@@ -61,11 +61,11 @@ function heldCluster() {
 test('the level waits for the operator, for a member that rolled back, and for one that is down', () => {
   const { install, level, mode, pass, status, until, world } = heldCluster();
   pass(5_000);
-  assert.equal(status().upgrade, { level: 1, nextLevel: 11, mode: 'hold', waitingFor: [] });
+  assert.equal(status().upgrade, { level: 1, nextLevel: 12, mode: 'hold', waitingFor: [] });
   install(releases.previous, 3);
   assert.equal(
     status().members.map(({ version }) => version),
-    ['0.11.0', '0.11.0', '0.1.0'],
+    ['0.12.0', '0.12.0', '0.1.0'],
   );
   assert.match(mode('now').object.message, "feature level 2 can't turn on: peer-3 runs 0.1.0");
   accepted(mode('soon'), 400);
@@ -75,18 +75,18 @@ test('the level waits for the operator, for a member that rolled back, and for o
   pass(10_000);
   assert.equal(status().upgrade.waitingFor, [{ name: 'peer-2', reason: 'is unreachable' }]);
   world.start(2);
-  until('level 11 everywhere', () => [1, 2, 3].every((n) => level(n) === 11), 20_000);
+  until('level 12 everywhere', () => [1, 2, 3].every((n) => level(n) === 12), 20_000);
 });
 
 test('a release that does not fit is refused when it joins, opens its directory or connects', () => {
   const { install, level, mode, pass, refusal, status, until, world } = heldCluster();
   const putBack = world.machine(3).disk.backUp();
   accepted(mode('now'), 200);
-  until('level 11', () => level() === 11, 5_000);
+  until('level 12', () => level() === 12, 5_000);
   pass(2_000);
-  const tooOld = 'too old: the cluster is at feature level 11, and it supports up to 1';
+  const tooOld = 'too old: the cluster is at feature level 12, and it supports up to 1';
   assert.match(refusal(4, releases.previous), tooOld);
-  assert.match(refusal(4, { version: '0.12.0', minLevel: 12, maxLevel: 13 }), 'too new');
+  assert.match(refusal(4, { version: '0.13.0', minLevel: 13, maxLevel: 14 }), 'too new');
   assert.is(status().members.length, 3);
   assert.match(refusal(2, releases.previous), tooOld);
   install(releases.current, 2);
@@ -101,7 +101,7 @@ test('an old peer that was checked just before the level turned on is not admitt
   const asOf = status().applied,
     { id, name } = world.machine(4);
   accepted(mode('now'), 200);
-  until('level 11', () => level() === 11, 5_000);
+  until('level 12', () => level() === 12, 5_000);
   const from = world.machines.find((machine) => machine !== leader()).id;
   function membersAfterAdmit(checkedAt) {
     const frame = encodeMessage({ kind: 'admit', member: { id, name, addresses: [], voter: false }, asOf: checkedAt });

@@ -62,7 +62,7 @@ test("only the first node gets the virtual IP flag, so that joining peers don't 
 test('a member that was removed while it was down joins again once it has heard of that', () =>
   withMachines(async (world) => {
     await world.add(['a']);
-    Object.assign(world.machine('b'), { version: '0.11.0', staleSurveys: Infinity });
+    Object.assign(world.machine('b'), { version: '0.12.0', staleSurveys: Infinity });
     assert.match(await failure(world.add(['b'])), 'b was removed from the cluster, but has not heard');
     world.machine('b').staleSurveys = 2;
     await world.add(['b'], { timing: { healthyTimeoutMs: 20, settleMs: 10_000, pollMs: 1 } });
@@ -125,11 +125,11 @@ test('nothing changes before every machine is checked and the user has agreed', 
     });
     assert.match(
       await failure(world.add(['a', 'b'])),
-      /^b: it needs shoal_0.11.0_arm64.deb; build that with `npm run release -- --arch arm64`/,
+      /^b: it needs shoal_0.12.0_arm64.deb; build that with `npm run release -- --arch arm64`/,
     );
     assert.match(await failure(world.add(['a', 'root@a'])), 'are the same machine');
     assert.match(await failure(world.add(['a'], { worker: true })), 'a worker needs a cluster');
-    world.publish('shoal-0.11.0-linux-arm64.tar.gz', 'shoal_0.2.0_arm64.deb');
+    world.publish('shoal-0.12.0-linux-arm64.tar.gz', 'shoal_0.2.0_arm64.deb');
     world.agrees = false;
     assert.is(await failure(world.add(['a', 'b'])), 'declined');
     assert.is(
@@ -137,7 +137,7 @@ test('nothing changes before every machine is checked and the user has agreed', 
       [
         'On b:',
         'install nftables, iptables, conntrack, wireguard-tools, libatomic1, containernetworking-plugins',
-        `install Shoal 0.11.0 from ${world.dir}/shoal-0.11.0-linux-arm64.tar.gz`,
+        `install Shoal 0.12.0 from ${world.dir}/shoal-0.12.0-linux-arm64.tar.gz`,
         "allow Shoal's ports and its pods' traffic in firewalld",
         'join "shoal" as a member',
       ].join('\n  - '),
@@ -145,12 +145,12 @@ test('nothing changes before every machine is checked and the user has agreed', 
     assert.equal([world.log, existsSync(world.kubeconfig)], [[], false]);
     world.agrees = true;
     await world.add(['a', 'b']);
-    assert.is(world.machine('b').file, 'shoal-0.11.0-linux-arm64.tar.gz');
+    assert.is(world.machine('b').file, 'shoal-0.12.0-linux-arm64.tar.gz');
   }));
 
 test('a file that fails its checksum is not sent', () =>
   withMachines(async (world) => {
-    writeFileSync(join(world.dir, 'SHA256SUMS'), `\ufeff${'0'.repeat(64)}  shoal_0.11.0_amd64.deb\r\n`);
+    writeFileSync(join(world.dir, 'SHA256SUMS'), `\ufeff${'0'.repeat(64)}  shoal_0.12.0_amd64.deb\r\n`);
     assert.match(await failure(world.add(['a'])), 'does not match its checksum');
     assert.equal(world.log, []);
   }));
@@ -159,8 +159,8 @@ test('an upgrade takes followers, then the leader, then workers, and stops at th
   withMachines(async (world) => {
     await world.add(['a', 'b', 'c']);
     await world.add(['w'], { worker: true });
-    world.publish('shoal_0.12.0_amd64.deb');
-    world.machine('c').breaksAt = '0.12.0';
+    world.publish('shoal_0.13.0_amd64.deb');
+    world.machine('c').breaksAt = '0.13.0';
     world.log.length = 0;
     assert.match(
       await failure(world.add(['w', 'a', 'b', 'c'])),
@@ -180,9 +180,9 @@ test('an upgrade takes followers, then the leader, then workers, and stops at th
 test('an upgrade that was cut off before the restart is finished, and a newer machine is not downgraded', () =>
   withMachines(async (world) => {
     await world.add(['a']);
-    world.machine('a').version = '0.12.0';
+    world.machine('a').version = '0.13.0';
     await world.add(['a']);
-    assert.equal([world.log.slice(2), world.machine('a').running], [['a service'], '0.12.0']);
+    assert.equal([world.log.slice(2), world.machine('a').running], [['a service'], '0.13.0']);
   }));
 
 test('a machine with a release from before shoal add needs a newer one', () =>
@@ -198,7 +198,7 @@ test('a cluster is never created or mixed up by mistake', () =>
     await world.add(['a']);
     Object.assign(world.machine('x'), {
       role: 'member',
-      version: '0.11.0',
+      version: '0.12.0',
       ca: base64((await createAuthority('other')).cert),
     });
     assert.match(await failure(world.add(['a', 'x'])), 'members of different clusters');
@@ -289,7 +289,7 @@ test('a witness gets no engine and no QEMU, also when it is upgraded, until it i
     );
     assert.match(world.printed.join('\n'), /as a witness[^]*whoever controls it[^]*one disk only/);
 
-    world.publish('shoal_0.12.0_amd64.deb');
+    world.publish('shoal_0.13.0_amd64.deb');
     await world.add(['pi']);
     await world.add(['pi'], { server: 'pi' });
     assert.equal(world.log.slice(6), [...steps('pi'), 'pi packages', 'pi service']);

@@ -31,7 +31,7 @@ function machine(address, settings) {
   };
   return parseSurvey(
     [
-      'kernel=Linux\nmachine=x86_64\nlibc=glibc 2.36\nsystemd=yes\nhas=apt-get\nshoal=/bin/shoal\nversion=0.11.0',
+      'kernel=Linux\nmachine=x86_64\nlibc=glibc 2.36\nsystemd=yes\nhas=apt-get\nshoal=/bin/shoal\nversion=0.12.0',
       `addresses=docker0,172.17.0.1/16 ${address && `eth0,${address}/24`}\nroute=default via 10.0.0.254 dev eth0`,
       settings ? `serving=yes\nsettings.json=${base64(JSON.stringify(stored))}` : '',
     ].join('\n'),

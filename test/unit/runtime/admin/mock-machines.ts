@@ -65,7 +65,7 @@ export async function withMachines(use) {
         ...options,
       }),
   };
-  world.publish('shoal_0.11.0_amd64.deb');
+  world.publish('shoal_0.12.0_amd64.deb');
   try {
     await use(world);
   } finally {
