@@ -172,7 +172,7 @@ test('an upgrade takes followers, then the leader, then workers, and stops at th
     );
     assert.equal(world.log.splice(0), steps('b', 'c'));
 
-    world.publish('shoal_0.12.1_amd64.deb');
+    world.publish('shoal_0.13.1_amd64.deb');
     await world.add(['w', 'a', 'b', 'c']);
     assert.equal(world.log, steps('c', 'b', 'a', 'w'));
   }));
