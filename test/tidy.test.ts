@@ -7,7 +7,6 @@ import { test } from 'uvu';
 import { folderCycles } from './cycles.ts';
 import { releasedFiles } from '../tools/released-files.ts';
 import { sourceFolders } from '../tools/source-folders.ts';
-import { compatFolder, exportsName, releasedModules } from '../tools/build/released-modules.ts';
 import * as assert from 'uvu/assert';
 
 interface Source { readonly path: string; readonly text: string; readonly code: string;
@@ -65,7 +64,7 @@ const entries = [
   /^sim\/real\/image\/launcher\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crashes)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
-  /^tools\/build\/compat\//, /^test\/trials\/([\w-]+|arm64\/package|pools\/clients|consistency\/preload|isolation\/crowd|load\/(roles|visitor)|registry\/gate|supervision\/inject|team\/browse)\.ts$/,
+  /^test\/trials\/([\w-]+|arm64\/package|pools\/clients|consistency\/preload|isolation\/crowd|load\/(roles|visitor)|registry\/gate|supervision\/inject|team\/browse)\.ts$/,
   /^bench\/hosts\/([\w-]+|cascades\/clients|witness-rates\/writer)\.ts$/, /^test\/searches\/[\w-]+\.ts$/,
   /\.test\.ts$/];
 
@@ -165,24 +164,6 @@ test('no folder is part of an import cycle', () => {
 
 test('the list of released files names files that exist', () => {
   assert.equal(releasedFiles().filter(({ current }) => !existsSync(current)), []);
-});
-
-test('every name that the released package exports is still there, or has a wrapper in tools/build/compat/', () => {
-  const has = (path, name) => {
-    const text = sources.find((source) => source.path === path)?.text ?? '';
-    return exportsName(text, name)
-      || [...text.matchAll(/^export (?:type )?\* from '(.+)'/gm)].some(([, to]) => has(resolve(path, to), name));
-  };
-  const lost = releasedModules().flatMap((module) => module.sources.flatMap(({ path, values, types }) => existsSync(path)
-    ? [...values, ...types].filter((name) => !has(path, name)).map((name) => `${module.path}: ${name} is not in ${path}`)
-    : [`${module.path}: ${path} is gone`]));
-  assert.equal(lost, []);
-});
-
-test('the product imports no wrapper of a released export', () => {
-  const users = sources.filter((source) => !/^(test|tools)\//.test(source.path)
-    && targets(source).some((to) => to.startsWith(compatFolder)));
-  assert.equal(users.map(({ path }) => path), []);
 });
 
 test('what the package runs is among its dependencies', () => {

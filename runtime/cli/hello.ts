@@ -35,7 +35,7 @@ export async function hello(kubeconfig: string, progress: Progress): Promise<voi
   if (others.length > 0) progress.note(`${others.slice(0, shownMax).join(' and ')} too, even if a peer fails`);
 }
 
-/** From the sources two folders up, from dist three. */
+/** From the sources two folders up, from lib/ three. */
 function example(): KubeObject[] {
   for (const path of ['../../examples/hello.yaml', '../../../examples/hello.yaml']) {
     const file = fileURLToPath(new URL(path, import.meta.url));

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** From the sources, or from `dist`, where types are gone already. */
+/** From the sources, or from `lib`, where types are gone already. */
 export function pageScript(): string {
   const sources = new URL('./client/main.ts', import.meta.url);
   const entry = existsSync(fileURLToPath(sources)) ? sources : new URL('./client/main.js', import.meta.url);

@@ -9,7 +9,6 @@ import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
-import { releasedModules } from '../../tools/build/released-modules.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import { buildRelease } from '../trials/hosts/release.ts';
 import { until } from './cluster.ts';
@@ -53,7 +52,7 @@ const online = hasRegistry ? test : test.skip;
 
 beforeAll(test, async () => {
   // A repository with the working tree as it is, committed or not.
-  const generated = ['.git', 'node_modules', 'lib', 'dist', '.shoal', '.sim', 'site/node_modules', 'site/pages', 'site/dist']
+  const generated = ['.git', 'node_modules', 'lib', '.shoal', '.sim', 'site/node_modules', 'site/pages', 'site/dist']
     .map((name) => join(root, name));
   cpSync(root, source, { recursive: true, filter: (path) => !generated.includes(path) });
   await run(source, 'git', 'init');
@@ -138,36 +137,24 @@ online('an ordinary user without Docker finds the crash of the example, and none
   assert.is(twin.status, 0, twin.stdout + twin.stderr);
 });
 
-online('every released path exports its released names, and no new module can be imported', async () => {
-  const expected = releasedModules().map(({ path, sources }) => [path.replace(/ts$/, 'js'), sources.flatMap(({ values }) => values)])
-    .filter(([path, names]) => names.length > 0 && !/^sim\/page\/client\/|^runtime\/dashboard\/bundle/.test(path));
-  writeFileSync(join(project, 'expected.json'), JSON.stringify(expected));
+online('only the entry points can be imported', async () => {
   const output = await run(project, 'node', '--input-type=module', '--eval', `
-    import expected from './expected.json' with { type: 'json' };
-    for (const [path, names] of expected) {
-      const found = Object.keys(await import('shoal/dist/' + path));
-      if (found.sort().join() !== names.sort().join()) console.log(path, found);
-    }
-    console.log(typeof (await import('shoal/dist/vendor/dockerode.js')).default);
-    for (const folder of ['dist', 'lib']) await import(\`shoal/\${folder}/runtime/peer/main.js\`).catch(({ code }) => console.log(code));`);
-  assert.is(output, 'function\nERR_MODULE_NOT_FOUND\nERR_PACKAGE_PATH_NOT_EXPORTED\n');
-  const oldEntry = join(project, 'node_modules', 'shoal', 'dist', 'runtime', 'cli', 'shoal.js');
-  assert.match(await run(project, 'node', oldEntry, '--version'), /^v\d/);
-  // A running watchdog of 0.2.0 is restarted by this path.
-  assert.match(readFileSync(join(oldEntry, '../../ports/watchdog/main.js'), 'utf8'), 'lib/runtime/engines/watchdog/main.js');
+    for (const path of ['shoal', 'shoal/sim', 'shoal/lib/runtime/peer/main.js']) {
+      console.log(await import(path).then(() => 'imported', ({ code }) => code));
+    }`);
+  assert.is(output, 'imported\nimported\nERR_PACKAGE_PATH_NOT_EXPORTED\n');
 });
 
-online('the package has the API descriptions, and modules at their released paths', async () => {
+online('the package has the API descriptions', async () => {
   const definition = 'io.k8s.api.core.v1.Pod';
   const output = await run(project, 'node', '--input-type=module', '--eval', `
-    import { installedDescriptions } from 'shoal/dist/runtime/descriptions.js';
-    import { quantityMilli } from 'shoal/dist/cluster/api/quantity.js';
-    console.log(JSON.stringify([installedDescriptions().of('${definition}'), quantityMilli('2')]));`);
-  assert.equal(JSON.parse(output), [installedDescriptions().of(definition), 2_000]);
+    import { installedDescriptions } from './node_modules/shoal/lib/runtime/api/descriptions.js';
+    console.log(JSON.stringify(installedDescriptions().of('${definition}')));`);
+  assert.equal(JSON.parse(output), installedDescriptions().of(definition));
 });
 
 online('the package has the dashboard, already bundled', async () => {
-  const script = `import { findAsset } from 'shoal/dist/runtime/dashboard/assets.js';
+  const script = `import { findAsset } from './node_modules/shoal/lib/runtime/dashboard/assets.js';
     process.stdout.write((await findAsset('main.js')).body);`;
   assert.match(await run(project, 'node', '--input-type=module', '--eval', script), 'Replicated log');
 });
@@ -184,7 +171,7 @@ online('the examples and the code in docs/simulating/library.md type-check and r
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
   await run(project, join(root, 'node_modules', '.bin', 'tsc')).catch(({ stdout }) => assert.unreachable(stdout));
   assert.match(await run(project, 'node', '--import', './controller.mts', 'scenario.mts'), 'pass 1');
-  const script = 'require("shoal/dist/cluster/random"); require("shoal/scenario.schema.json").title';
+  const script = 'require("shoal/scenario.schema.json").title';
   assert.is(await run(project, 'node', '--print', script), 'Shoal scenario\n');
 });
 

@@ -1,4 +1,4 @@
-// `npm run build`: compiles the package into lib/ and dist/. npm also runs it, as `prepare`, before it packs a tarball and
+// `npm run build`: compiles the package into lib/. npm also runs it, as `prepare`, before it packs a tarball and
 // when it installs from a git URL.
 
 import { execFileSync } from 'node:child_process';
@@ -6,14 +6,13 @@ import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { extractDescriptions } from '../../runtime/api/descriptions.ts';
 import { writeDashboard } from './dashboard.ts';
-import { writeReleasedPaths } from './released-paths.ts';
 
 process.chdir(join(import.meta.dirname, '..', '..'));
 
-/** A release has no type declarations and no dist/, and they take most of the build's time. */
+/** A release has no type declarations and no schema, and they take most of the build's time. */
 const isForRelease = process.env['SHOAL_BUILD'] === 'release';
 
-for (const folder of ['lib', 'dist']) rmSync(folder, { recursive: true, force: true });
+rmSync('lib', { recursive: true, force: true });
 for (const project of ['tsconfig.build.json', ...globSync('sim/**/tsconfig.build.json')]) {
   execFileSync(
     join('node_modules', '.bin', 'tsc'),
@@ -25,6 +24,5 @@ for (const asset of globSync('sim/**/*.css')) cpSync(asset, join('lib', asset));
 writeFileSync(join('lib', 'runtime', 'api', 'descriptions.json'), JSON.stringify(extractDescriptions()));
 await writeDashboard('lib');
 if (!isForRelease) {
-  writeReleasedPaths('lib', 'dist');
-  writeFileSync(join('dist', 'scenario.schema.json'), execFileSync(process.execPath, ['sim/main.ts', 'schema']));
+  writeFileSync(join('lib', 'scenario.schema.json'), execFileSync(process.execPath, ['sim/main.ts', 'schema']));
 }

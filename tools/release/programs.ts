@@ -9,7 +9,7 @@ export const sourceDate: string =
   spawnSync('git', ['log', '-1', '--format=%ct'], { cwd: import.meta.dirname, encoding: 'utf8' }).stdout?.trim() ||
   String(Math.floor(Date.now() / 1000));
 
-/** The kind of build. Only `library` produces type declarations and dist/, which take most of the build time. */
+/** The kind of build. Only `library` produces type declarations and the scenario schema, which take most of the build time. */
 export type Build = 'release' | 'library';
 
 /** Returns what the program printed. Throws with its errors if it fails. */

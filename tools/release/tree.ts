@@ -26,7 +26,7 @@ const unneeded = [
   // Native code for the Bare runtime, which tar-stream supports beside Node.
   'node_modules/bare-*/prebuilds',
   // Only compilers and programs that import the library read these. They have the npm package.
-  'dist',
+  'lib/scenario.schema.json',
   'package-lock.json',
   'node_modules/.package-lock.json',
   '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}',

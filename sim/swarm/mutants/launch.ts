@@ -14,7 +14,7 @@ export interface Launch {
 }
 
 const extension = extname(import.meta.url);
-/** The simulator's command, from the sources or from dist. */
+/** The simulator's command, from the sources or from lib/. */
 export const mainFile = fileURLToPath(new URL(`../../main${extension}`, import.meta.url));
 const hookFile = new URL('./hook.ts', import.meta.url);
 const quiet = '--disable-warning=ExperimentalWarning';

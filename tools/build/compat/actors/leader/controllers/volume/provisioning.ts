@@ -1,3 +1,0 @@
-// Names that have left this module.
-
-export { provisionedByAnnotation } from '../../../../../../../cluster/objects/kinds/local-data.ts';

@@ -1,3 +1,0 @@
-// Names that have left this module.
-
-export { signPodToken } from '../../../../../../cluster/api/access/token-claims.ts';

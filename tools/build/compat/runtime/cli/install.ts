@@ -1,3 +1,0 @@
-// Names that have left this module.
-
-export { refuseForeignFiles } from '../../../../../runtime/host/ownership.ts';

@@ -1,3 +1,0 @@
-// Names that have left this module.
-
-export { ConfigProblem, verifyNonRoot } from '../../../../../../runtime/engines/shared/non-root.ts';

@@ -1,3 +1,0 @@
-// Merged into the core's memoize.
-
-export { memoize } from '../../../../../../cluster/memoize.ts';

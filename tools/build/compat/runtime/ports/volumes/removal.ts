@@ -1,3 +1,0 @@
-// Names that have left this module.
-
-export { deleteLocalVolume } from '../../../../../../runtime/storage/volumes/local.ts';
