@@ -7,7 +7,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../cluster/objects/types.ts';
-import { removePods } from '../runtime/admin/remove-pods.ts';
+import { removePods } from '../runtime/admin/machine/remove-pods.ts';
 import { openClient } from '../runtime/client/requests.ts';
 import { endWithUs, forget } from '../test/ending.ts';
 import { freePorts } from '../test/ports.ts';

@@ -63,7 +63,7 @@ const entries = [
   /^sim\/scenario\/runner\/calls\/module-main\.ts$/,
   /^sim\/real\/image\/launcher\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
-  /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crashes)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
+  /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crash-search)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
   /^test\/trials\/([\w-]+|arm64\/package|pools\/clients|consistency\/preload|isolation\/crowd|load\/(roles|visitor)|registry\/gate|supervision\/inject|team\/browse)\.ts$/,
   /^bench\/hosts\/([\w-]+|cascades\/clients|witness-rates\/writer)\.ts$/, /^test\/searches\/[\w-]+\.ts$/,
   /\.test\.ts$/];

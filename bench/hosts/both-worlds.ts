@@ -8,7 +8,7 @@ import { runScenario } from '../../sim/index.ts';
 import { withoutPulls } from '../../sim/real/manifests.ts';
 import { openRigFor } from '../../sim/real/rig.ts';
 import { runOnRig } from '../../sim/real/run.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { wholeOutputLines } from '../../sim/scenario/output/pod-output.ts';
 import { textTable } from '../../sim/scenario/output/table.ts';
 import { runTrial } from '../../test/trials/runner/trial.ts';

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { present } from '../../cluster/assert.ts';
 import { levelSupports, neededLevel } from '../../cluster/features.ts';
-import { confirmed } from '../../runtime/cli/terminal/ask.ts';
+import { confirmed } from '../../runtime/client/ask.ts';
 import { startCluster } from '../../test/e2e/cluster.ts';
 import { endWithUs } from '../../test/ending.ts';
 import { printTable } from '../figures.ts';

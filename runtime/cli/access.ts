@@ -17,7 +17,7 @@ import { endpointOf, peersOf } from '../client/kubeconfig.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { createHttpTransport } from '../client/transport.ts';
 import { WrongCall } from './terminal/arguments.ts';
-import { table } from './status.ts';
+import { table } from '../client/table.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
 import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
 

@@ -3,7 +3,7 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { between, duration, WrongCall } from './terminal/arguments.ts';
-import type { DeployFlags } from './deploy/deploy.ts';
+import type { DeployFlags } from '../admin/deploy-steps/flags.ts';
 
 const repeated = (text: string, before: readonly string[] = []): string[] => [...before, text];
 

@@ -7,7 +7,7 @@ import type { Deployment, KubeObject, Node, Service } from '../../cluster/object
 import { openClient } from '../client/requests.ts';
 import type { Client } from '../client/requests.ts';
 import { until } from '../client/waiting.ts';
-import type { Progress } from './terminal/progress.ts';
+import type { Progress } from '../client/progress.ts';
 import { readYamlDocuments } from '../host/yaml-file.ts';
 
 /** How the example's page begins. */

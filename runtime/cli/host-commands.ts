@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { address } from './terminal/arguments.ts';
 import { addTokenFlags } from './start/token-flags.ts';
-import { servicePaths } from '../admin/service-unit.ts';
+import { servicePaths } from '../admin/service/service-unit.ts';
 
 export function addHostCommands(program: Command, peerFlags: (command: Command) => Command): void {
   const peerOptions = peerFlags(new Command()).options;
@@ -44,7 +44,7 @@ export function addHostCommands(program: Command, peerFlags: (command: Command) 
     const isForService = doctor.getOptionValueSource('dir') === 'default' && process.getuid?.() === 0;
     if (isForService && existsSync(servicePaths.config)) {
       await applyFile(doctor, servicePaths.config, peerOptions);
-      (await import('../admin/systemd.ts')).useServiceEnvironment();
+      (await import('../admin/service/systemd.ts')).useServiceEnvironment();
     }
     await (await import('./host/doctor.ts')).doctor(member, doctor.opts());
   });

@@ -14,7 +14,7 @@ import { imageName, megabytes } from './image/image-words.ts';
 import type { PushFlags } from './image/image-push.ts';
 import { imageScope } from './image/image-scope.ts';
 import type { ScopeFlags } from './image/image-scope.ts';
-import { table } from './status.ts';
+import { table } from '../client/table.ts';
 
 export function addImageCommands(program: Command, clientFlags: (command: Command) => Command): void {
   const image = program.command('image').description('store images in the cluster, so that pods need no registry');

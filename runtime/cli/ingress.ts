@@ -30,7 +30,7 @@ import { addressesOf, install, installedAcme, obstacleOf, uninstall } from '../a
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from '../admin/ingress/manifest.ts';
 import { hidesMiddleware } from '../admin/ingress/open-requests.ts';
 import { releaseDomain } from '../admin/ingress/release.ts';
-import { createProgress } from './terminal/progress.ts';
+import { createProgress } from '../client/progress.ts';
 import { outputOption } from '../../sdk/output-option.ts';
 import type { OutputFlag } from '../../sdk/output-option.ts';
 import { isWitnessNode } from '../../cluster/objects/records/nodes/witness.ts';

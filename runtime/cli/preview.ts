@@ -9,7 +9,7 @@ import { computer } from '../client/computer.ts';
 import { endpointOf } from '../client/kubeconfig.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { within } from '../client/waiting.ts';
-import { table } from './status.ts';
+import { table } from '../client/table.ts';
 
 /** Its pods get their grace periods. */
 const closeMsMax = 10 * 60_000;

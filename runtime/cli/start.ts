@@ -15,12 +15,12 @@ import { readJoinToken } from '../peer/join-token.ts';
 import { defaultSettings, readSettings } from '../peer/settings.ts';
 import type { AuditSettings, Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
-import { reportLeftovers } from '../admin/leftovers.ts';
+import { reportLeftovers } from '../admin/machine/leftovers.ts';
 import { WrongCall } from './terminal/arguments.ts';
-import { prepareToRejoin } from '../admin/emptied.ts';
-import { eraseSecrets } from '../admin/erase.ts';
-import { completePromotion } from '../admin/promotion.ts';
-import { cleanUpAfterLeaving } from '../admin/remove-peer.ts';
+import { prepareToRejoin } from '../admin/machine/emptied.ts';
+import { eraseSecrets } from '../admin/machine/erase.ts';
+import { completePromotion } from '../admin/machine/promotion.ts';
+import { cleanUpAfterLeaving } from '../admin/machine/remove-peer.ts';
 import { refuseForeignFiles } from '../host/ownership.ts';
 import { isOwnAddress, mustBeFree } from '../host/free-port.ts';
 import { reasonToStopPods, shutdownGrace, takeOverShutdown } from './start/host-shutdown.ts';
@@ -28,10 +28,10 @@ import { networkSettings } from './start/network-flags.ts';
 import type { NetworkFlags } from './start/network-flags.ts';
 import { oidcSettings } from './start/oidc-flags.ts';
 import type { OidcFlags } from './start/oidc-flags.ts';
-import { refuseApiPort, refuseUnreachable, wasGivenUp } from '../admin/join-checks.ts';
-import { chooseAddress, watchAddress } from '../admin/node-address.ts';
+import { refuseApiPort, refuseUnreachable, wasGivenUp } from '../admin/machine/join-checks.ts';
+import { chooseAddress, watchAddress } from '../admin/machine/node-address.ts';
 import { runningPeer } from '../host/pid.ts';
-import { removePods } from '../admin/remove-pods.ts';
+import { removePods } from '../admin/machine/remove-pods.ts';
 import { backupSettings } from './backup-flags.ts';
 import type { BackupFlags } from './backup-flags.ts';
 import type { BackupDuty } from '../admin/backup/duty.ts';
@@ -245,7 +245,7 @@ async function run(flags: StartFlags, settings: Settings): Promise<void> {
     log('warning: this machine has no IPv4 address, so its node takes 127.0.0.1 and no other machine can reach it');
   }
   if (settings.membership === 'none' && settings.join === null && (settings.network?.virtualIP ?? settings.network?.loadBalancerRange)) {
-    await (await import('../admin/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
+    await (await import('../admin/machine/floating-ip-settings.ts')).refuseUnusableAddresses(settings);
   }
   if (grace !== null) void takeOverShutdown(log);
   const { startPeer } = await import('../peer/main.ts');

@@ -18,6 +18,7 @@ import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './sta
 import { exceptionLines, reservationOf, roomLines } from './status/survival.ts';
 import { placementLines } from './status/placement.ts';
 import { transferText } from '../../cluster/objects/records/backups/task-progress.ts';
+import { table } from '../client/table.ts';
 
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const worker = localWorker(flags);
@@ -90,10 +91,4 @@ function verdict(found: PeerStatus): string {
   const reservation = reservationOf(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
   const text = reservation === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(reservation);
   return [text, ...exceptionLines(survival, found.problems), ...roomLines(survival)].join('\n');
-}
-
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const widths = head.map((name, at) => Math.max(name.length, ...rows.map((row) => (row[at] ?? '').length)));
-  return [head, ...rows].map((row) => row.map((cell, at) =>
-    cell.padEnd(widths[at] ?? 0)).join('   ').trimEnd()).join('\n');
 }

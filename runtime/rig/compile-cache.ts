@@ -2,7 +2,7 @@
 // It is copied, so that no host can write to a folder of the computer.
 
 import { existsSync } from 'node:fs';
-import { servicePaths } from '../admin/service-unit.ts';
+import { servicePaths } from '../admin/service/service-unit.ts';
 import type { Host } from './host.ts';
 import { run } from './programs.ts';
 import type { Prefix } from './programs.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { servicePaths } from '../admin/service-unit.ts';
+import { servicePaths } from '../admin/service/service-unit.ts';
 import { within } from '../client/waiting.ts';
 import { diskFiles } from './boot-script.ts';
 import { boot, createCachedDisk, createRootDisk, engineSocketOf, startEngine, turnOff } from './boot.ts';

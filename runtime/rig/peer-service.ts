@@ -1,7 +1,7 @@
 // Runs the peer during one boot of a host, and restarts it as its systemd unit would.
 
 import type { ChildProcess } from 'node:child_process';
-import { servicePaths } from '../admin/service-unit.ts';
+import { servicePaths } from '../admin/service/service-unit.ts';
 import { within } from '../client/waiting.ts';
 import { allocatorSettings } from '../host/allocator.ts';
 import { nodeFlags } from '../host/node-flags.ts';

@@ -5,7 +5,7 @@ import { variantThreads } from '../scenario/examine/replayer.ts';
 import { stepsOf } from '../scenario/runner/cause.ts';
 import type { Cause } from '../scenario/runner/cause.ts';
 import { runScenario } from '../scenario/runner/run.ts';
-import { idOf } from '../scenario/surroundings/objects.ts';
+import { idOf } from '../scenario/file/surroundings/objects.ts';
 import { isAtLeast, nameOf, severities } from './findings.ts';
 import type { CheckFinding, CheckReport, Observation, Rule, Severity } from './findings.ts';
 import { loadInput } from './inputs.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import type { Place } from '../scenario/manifests.ts';
+import type { Place } from '../scenario/file/manifests.ts';
 import { junitSuite } from '../scenario/output/junit.ts';
 import type { TestCase } from '../scenario/output/junit.ts';
 import { nameOf, rules } from './findings.ts';

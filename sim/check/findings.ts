@@ -3,11 +3,11 @@
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Platform } from '../../sdk/rehearsal.ts';
-import type { Place } from '../scenario/manifests.ts';
+import type { Place } from '../scenario/file/manifests.ts';
 import type { Cause } from '../scenario/runner/cause.ts';
 import type { StoryLine } from '../scenario/runner/result.ts';
-import type { NotChecked } from '../scenario/surroundings/caveats.ts';
-import { idOf } from '../scenario/surroundings/objects.ts';
+import type { NotChecked } from '../scenario/file/surroundings/caveats.ts';
+import { idOf } from '../scenario/file/surroundings/objects.ts';
 import type { Plan } from './plans.ts';
 
 export interface CheckReport {

@@ -6,13 +6,13 @@ import { sameContent } from '../../cluster/canonical.ts';
 import { withAt } from '../../cluster/objects/fields.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Platform } from '../../sdk/rehearsal.ts';
-import { check, readChecked, readDocuments } from '../scenario/file.ts';
-import { inline, isDumped, readInputs } from '../scenario/manifests.ts';
-import type { Manifest } from '../scenario/manifests.ts';
-import type { ScenarioInput } from '../scenario/schema.ts';
-import { listing } from '../scenario/surroundings/caveats.ts';
-import type { NotChecked } from '../scenario/surroundings/caveats.ts';
-import { chooseNodes } from '../scenario/surroundings/nodes.ts';
+import { check, readChecked, readDocuments } from '../scenario/file/read.ts';
+import { inline, isDumped, readInputs } from '../scenario/file/manifests.ts';
+import type { Manifest } from '../scenario/file/manifests.ts';
+import type { ScenarioInput } from '../scenario/file/schema.ts';
+import { listing } from '../scenario/file/surroundings/caveats.ts';
+import type { NotChecked } from '../scenario/file/surroundings/caveats.ts';
+import { chooseNodes } from '../scenario/file/surroundings/nodes.ts';
 import {
   containersOf,
   hookEventsOf,
@@ -20,11 +20,11 @@ import {
   namespaceOf,
   templateOf,
   titleOf,
-} from '../scenario/surroundings/objects.ts';
-import { wellFormed } from '../scenario/surroundings/validate.ts';
-import { duration, objectName } from '../scenario/values.ts';
-import { foldersAmong, missingSeparators, unreadSubfolders } from '../scenario/unread.ts';
-import { patternOf } from '../scenario/image-names.ts';
+} from '../scenario/file/surroundings/objects.ts';
+import { wellFormed } from '../scenario/file/surroundings/validate.ts';
+import { duration, objectName } from '../scenario/file/values.ts';
+import { foldersAmong, missingSeparators, unreadSubfolders } from '../scenario/file/unread.ts';
+import { patternOf } from '../scenario/file/image-names.ts';
 import { BadInput } from '../world/artefact.ts';
 import { rules } from './findings.ts';
 import type { Versions } from './plans.ts';

@@ -3,7 +3,7 @@
 import type { Container, Service } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { CauseKind } from '../scenario/runner/cause.ts';
-import { idOf, podSpecPathOf, templateOf } from '../scenario/surroundings/objects.ts';
+import { idOf, podSpecPathOf, templateOf } from '../scenario/file/surroundings/objects.ts';
 import { byId } from './findings.ts';
 import { servicesOf } from './judge.ts';
 import { inContainers, setting } from './patches.ts';

@@ -12,8 +12,8 @@ import { localDataAnnotation, runsDurableDatabase } from '../../cluster/objects/
 import { causeAt, findsNoNode } from '../scenario/runner/cause.ts';
 import type { Cause, CauseKind } from '../scenario/runner/cause.ts';
 import type { ScenarioResult, Symptom, SymptomKind } from '../scenario/runner/result.ts';
-import { annotationOf, namespaceOf, ofKind, templateOf, titleOf } from '../scenario/surroundings/objects.ts';
-import { withUsersClassName } from '../scenario/surroundings/storage.ts';
+import { annotationOf, namespaceOf, ofKind, templateOf, titleOf } from '../scenario/file/surroundings/objects.ts';
+import { withUsersClassName } from '../scenario/file/surroundings/storage.ts';
 import { byId, rules } from './findings.ts';
 import type { Observation, Rule, Severity } from './findings.ts';
 import type { Plan } from './plans.ts';

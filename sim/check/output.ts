@@ -1,8 +1,8 @@
 // A check's report for people: as text, and as a page.
 
 import { stringify } from 'yaml';
-import { locator } from '../scenario/file.ts';
-import { placeText } from '../scenario/manifests.ts';
+import { locator } from '../scenario/file/read.ts';
+import { placeText } from '../scenario/file/manifests.ts';
 import { html, htmlPage, listSection } from '../scenario/output/html.ts';
 import { storyLines } from '../scenario/output/scenario.ts';
 import { plural, printable } from '../scenario/output/table.ts';

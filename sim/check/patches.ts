@@ -8,7 +8,7 @@ import type { Container } from '../../cluster/objects/types.ts';
 import type { Json } from '../../cluster/objects/values/json.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import type { Cause } from '../scenario/runner/cause.ts';
-import { idOf, podSpecPathOf } from '../scenario/surroundings/objects.ts';
+import { idOf, podSpecPathOf } from '../scenario/file/surroundings/objects.ts';
 import { byId } from './findings.ts';
 import type { Observation } from './findings.ts';
 import type { Versions } from './plans.ts';

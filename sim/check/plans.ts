@@ -3,12 +3,12 @@
 
 import type { ObjectInput } from '../../sdk/client.ts';
 import { spareNodeSteps, unlikeNodes } from '../scenario/explore/plans.ts';
-import { zoneOf } from '../scenario/nodes.ts';
-import type { ScenarioNode } from '../scenario/nodes.ts';
+import { zoneOf } from '../scenario/file/nodes.ts';
+import type { ScenarioNode } from '../scenario/file/nodes.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
-import type { ScenarioInput } from '../scenario/schema.ts';
-import type { Exercise } from '../scenario/steps.ts';
-import { claimsOf, ofKind } from '../scenario/surroundings/objects.ts';
+import type { ScenarioInput } from '../scenario/file/schema.ts';
+import type { Exercise } from '../scenario/file/steps.ts';
+import { claimsOf, ofKind } from '../scenario/file/surroundings/objects.ts';
 
 export interface Plan extends Pick<ScenarioInput, 'changes' | 'faults' | 'manifests'> {
   readonly kind: Exercise | 'install' | 'definitions' | 'upgrade' | 'rollback' | 'node' | 'zone';

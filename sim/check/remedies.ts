@@ -15,7 +15,7 @@ import {
   podSpecPathOf,
   templateOf,
   titleOf,
-} from '../scenario/surroundings/objects.ts';
+} from '../scenario/file/surroundings/objects.ts';
 import { byId } from './findings.ts';
 import type { Observation } from './findings.ts';
 import { dataRemedies, pathRemedies } from './invariant-remedies.ts';

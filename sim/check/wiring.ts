@@ -21,8 +21,8 @@ import {
   scaledId,
   templateOf,
   titleOf,
-} from '../scenario/surroundings/objects.ts';
-import { prerequisitesOf } from '../scenario/surroundings/prerequisites.ts';
+} from '../scenario/file/surroundings/objects.ts';
+import { prerequisitesOf } from '../scenario/file/surroundings/prerequisites.ts';
 import { byId } from './findings.ts';
 import type { Observation, Rule, Severity } from './findings.ts';
 import { budgetsOf, servicesOf } from './judge.ts';

@@ -1,12 +1,12 @@
 // `sim run FILE --stop-at` and `--inspect`.
 
-import type { Scenario } from '../scenario/load.ts';
+import type { Scenario } from '../scenario/file/load.ts';
 import { scenarioText } from '../scenario/output/scenario.ts';
 import { plural } from '../scenario/output/table.ts';
 import { runDebugged, stopAndVisit } from '../scenario/runner/stop.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions } from '../scenario/runner/open.ts';
-import { exactDuration } from '../scenario/values.ts';
+import { exactDuration } from '../scenario/file/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { DebugFlags } from './debug-flags.ts';
 
@@ -51,7 +51,7 @@ export async function debugScenarioFile(file: string, command: readonly string[]
 async function copyState(scenario: Scenario, { seed, copyTo, stopAt, inspect }: Flags): Promise<void> {
   if (copyTo === undefined || (stopAt ?? inspect) !== undefined)
     throw new BadInput('a saved crash state takes only --copy-to, which copies the files that the crash leaves');
-  const { copyCrashState } = await import('../scenario/runner/crashes/replay.ts');
+  const { copyCrashState } = await import('../scenario/runner/crash-trial/replay.ts');
   const files = await copyCrashState(scenario, seed, copyTo);
   console.error(`Copied the ${plural(files, 'file')} that the crash leaves to ${copyTo}.`);
 }

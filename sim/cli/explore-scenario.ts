@@ -2,13 +2,13 @@
 
 import { rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import type { OptionalChaosKind } from '../scenario/chaos-kinds.ts';
+import type { OptionalChaosKind } from '../scenario/file/chaos-kinds.ts';
 import type { Verdict } from '../scenario/examine/examination.ts';
 import { search } from '../scenario/explore/search.ts';
 import type { Exploration, Finding } from '../scenario/explore/search.ts';
-import type { CrashAccount } from '../scenario/explore/crashes/account.ts';
+import type { CrashAccount } from '../scenario/explore/crash-search/account.ts';
 import { crashStatesLines } from '../scenario/output/crash-states.ts';
-import { inline, readInputs } from '../scenario/manifests.ts';
+import { inline, readInputs } from '../scenario/file/manifests.ts';
 import {
   explorationSummary,
   explorationText,
@@ -21,9 +21,9 @@ import { interruptedJunit } from '../scenario/output/verdict.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions } from '../scenario/runner/open.ts';
 import { hasAssertions } from '../scenario/runner/judging/properties.ts';
-import type { ScenarioInput } from '../scenario/schema.ts';
-import { chooseNodes } from '../scenario/surroundings/nodes.ts';
-import { positiveDuration } from '../scenario/values.ts';
+import type { ScenarioInput } from '../scenario/file/schema.ts';
+import { chooseNodes } from '../scenario/file/surroundings/nodes.ts';
+import { positiveDuration } from '../scenario/file/values.ts';
 import { BadInput } from '../world/artefact.ts';
 import { conclude } from './conclude.ts';
 import type { ReportFlags } from './conclude.ts';

@@ -2,8 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 import { Command, Option } from 'commander';
-import { optionalChaosKinds } from '../scenario/chaos-kinds.ts';
-import { coverages, crashGuarantees } from '../scenario/crash-guarantees.ts';
+import { optionalChaosKinds } from '../scenario/file/chaos-kinds.ts';
+import { coverages, crashGuarantees } from '../scenario/file/crash-guarantees.ts';
 import { BadInput } from '../world/artefact.ts';
 import type { ExploreFlags } from './explore-scenario.ts';
 import { integer, runImagesOption, seed, workersMax } from './options.ts';

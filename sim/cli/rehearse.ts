@@ -8,7 +8,7 @@ import type { SchedulerSpec } from '../world/policy/load.ts';
 import { rehearsalCsv, rehearsalPage, rehearsalText } from '../rehearse/output.ts';
 import { rehearse } from '../rehearse/rehearse.ts';
 import type { RehearseOptions } from '../rehearse/rehearse.ts';
-import { check, readChecked } from '../scenario/file.ts';
+import { check, readChecked } from '../scenario/file/read.ts';
 import { checkPageName, writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';

@@ -1,7 +1,7 @@
 // `sim replay` and `sim report` of a saved scenario: `sim run` with the flags that its failure needs.
 
 import { at } from '../../cluster/objects/fields.ts';
-import { readDocuments } from '../scenario/file.ts';
+import { readDocuments } from '../scenario/file/read.ts';
 import { runScenarioFile } from './scenario.ts';
 
 export async function replayScenario(

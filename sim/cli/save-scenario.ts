@@ -4,7 +4,7 @@ import { accessSync, constants, existsSync, mkdirSync, statSync, writeFileSync }
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../sdk/environment.ts';
 import { scenarioYaml } from '../scenario/output/yaml.ts';
-import type { ScenarioInput } from '../scenario/schema.ts';
+import type { ScenarioInput } from '../scenario/file/schema.ts';
 import { BadInput } from '../world/artefact.ts';
 
 export function saveScenario(scenario: ScenarioInput, file: string): void {

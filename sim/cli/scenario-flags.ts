@@ -2,8 +2,8 @@
 
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import type { Overrides } from '../scenario/load.ts';
-import { mustPassChoices } from '../scenario/must-pass.ts';
+import type { Overrides } from '../scenario/file/load.ts';
+import { mustPassChoices } from '../scenario/file/must-pass.ts';
 
 export const fieldFlags = ['--exit-code-from', '--must-pass', '--date'];
 

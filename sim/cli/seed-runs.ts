@@ -4,7 +4,7 @@ import type { Examination, RunSource } from '../scenario/examine/examination.ts'
 import { plural } from '../scenario/output/table.ts';
 import type { Evidence } from '../scenario/runner/explain/diagnosis.ts';
 import { gather } from '../scenario/runner/explain/reruns.ts';
-import type { Scenario } from '../scenario/load.ts';
+import type { Scenario } from '../scenario/file/load.ts';
 import type { OpenScenario } from '../scenario/runner/open.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';
 import { runTwiceIfFailing } from '../scenario/runner/run.ts';

@@ -9,7 +9,7 @@ import { effectsSection } from '../scenario/output/explanation.ts';
 import { outputSection } from '../scenario/output/pod-output.ts';
 import { plural, printable } from '../scenario/output/table.ts';
 import { faultsYaml } from '../scenario/output/yaml.ts';
-import { isFolder } from '../scenario/project-scenario.ts';
+import { isFolder } from '../scenario/file/project-scenario.ts';
 import { openScenario } from '../scenario/runner/open.ts';
 import type { OpenOptions } from '../scenario/runner/open.ts';
 import type { ScenarioResult } from '../scenario/runner/result.ts';

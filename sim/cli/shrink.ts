@@ -17,7 +17,7 @@ import { integer, jobsOf, runImagesOption, seed, shrinkDefaults, workersOption }
 import { createProgressLine, durationText } from './progress.ts';
 import { onFirstInterrupt } from './interrupt.ts';
 import { fieldFlags, withFieldFlags } from './scenario-flags.ts';
-import { isFolder } from '../scenario/project-scenario.ts';
+import { isFolder } from '../scenario/file/project-scenario.ts';
 
 interface ShrinkFlags {
   readonly out?: string;

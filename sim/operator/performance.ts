@@ -4,7 +4,7 @@ import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import { createInjector } from '../scenario/runner/faults/inject.ts';
 import { startStep } from '../scenario/runner/steps/steps.ts';
 import { waitingReason } from '../scenario/runner/wait.ts';
-import type { TimedFault } from '../scenario/faults.ts';
+import type { TimedFault } from '../scenario/file/faults.ts';
 import { strike } from '../scenario/runner/faults/strike.ts';
 import type { Stage } from './stages.ts';
 

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { BadInput } from '../world/artefact.ts';
-import { readChecked } from '../scenario/file.ts';
+import { readChecked } from '../scenario/file/read.ts';
 import type { OperatorFault } from './records.ts';
 import type { Stage } from './stages.ts';
 

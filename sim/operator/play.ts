@@ -1,7 +1,7 @@
 // What one run of an operator is given, and what it works with while it plays the scenario.
 
 import type { UserInfo } from '../../cluster/protocol/request.ts';
-import type { ProgramSpec, Scenario } from '../scenario/load.ts';
+import type { ProgramSpec, Scenario } from '../scenario/file/load.ts';
 import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import type { Credentials } from '../serve/credentials.ts';
 import type { Baseline } from './baseline.ts';

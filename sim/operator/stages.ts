@@ -1,12 +1,12 @@
 // Cuts a scenario into stages. Each does one thing, and ends when the operator and the cluster have settled.
 
 import { BadInput } from '../world/artefact.ts';
-import { drawForStep, expandFaults } from '../scenario/faults.ts';
-import type { TimedFault } from '../scenario/faults.ts';
-import type { Scenario } from '../scenario/load.ts';
-import { describeStep } from '../scenario/steps.ts';
+import { drawForStep, expandFaults } from '../scenario/file/faults.ts';
+import type { TimedFault } from '../scenario/file/faults.ts';
+import type { Scenario } from '../scenario/file/load.ts';
+import { describeStep } from '../scenario/file/steps.ts';
 import type { UserStep } from '../scenario/runner/steps/steps.ts';
-import type { Wait } from '../scenario/wait.ts';
+import type { Wait } from '../scenario/file/wait.ts';
 import { operatorLimits } from '../serve/limits.ts';
 
 export type StageAction =

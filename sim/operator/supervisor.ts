@@ -1,7 +1,7 @@
 // Starts, kills and restarts an operator during one run, and keeps its output.
 
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { ProgramSpec } from '../scenario/load.ts';
+import type { ProgramSpec } from '../scenario/file/load.ts';
 import { operatorLimits } from '../serve/limits.ts';
 import { startProgram } from '../serve/program.ts';
 import type { Program } from '../serve/program.ts';

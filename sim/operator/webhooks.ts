@@ -3,8 +3,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { at, fieldsOf, listAt, textAt, withAt } from '../../cluster/objects/fields.ts';
-import type { ProgramSpec } from '../scenario/load.ts';
-import type { Manifest } from '../scenario/manifests.ts';
+import type { ProgramSpec } from '../scenario/file/load.ts';
+import type { Manifest } from '../scenario/file/manifests.ts';
 import type { Credentials } from '../serve/credentials.ts';
 
 const conversionPath = 'spec.conversion.webhook.clientConfig';

@@ -1,8 +1,8 @@
 // Lists a scenario's faults, with those of its steps.
 
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
-import type { Blow } from '../scenario/faults.ts';
-import type { Scenario } from '../scenario/load.ts';
+import type { Blow } from '../scenario/file/faults.ts';
+import type { Scenario } from '../scenario/file/load.ts';
 
 export function allFaults({ faults, changes }: Scenario): { fault: Blow; path: YamlPath }[] {
   return [

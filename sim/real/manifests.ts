@@ -4,11 +4,11 @@ import { fieldsOf, listAt, textAt, withAt } from '../../cluster/objects/fields.t
 import { replicatedClassName, replicatedProvisioner } from '../../cluster/objects/kinds/replicated-class.ts';
 import { builtinImages } from '../../runtime/engines/images/archive.ts';
 import type { Kind } from '../../sdk/client.ts';
-import type { Scenario } from '../scenario/load.ts';
-import type { Manifest } from '../scenario/manifests.ts';
+import type { Scenario } from '../scenario/file/load.ts';
+import type { Manifest } from '../scenario/file/manifests.ts';
 import { allManifests, usedImages } from '../scenario/runner/images/used-images.ts';
-import { claimsOf } from '../scenario/surroundings/objects.ts';
-import { containerPaths } from '../scenario/image-names.ts';
+import { claimsOf } from '../scenario/file/surroundings/objects.ts';
+import { containerPaths } from '../scenario/file/image-names.ts';
 import { BadInput } from '../world/artefact.ts';
 
 /** Without those that every peer brings along. */

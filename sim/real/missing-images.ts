@@ -2,7 +2,7 @@
 
 import type { Pod } from '../../cluster/objects/types.ts';
 import type { Change } from '../../cluster/state/types.ts';
-import { containersOf } from '../scenario/surroundings/objects.ts';
+import { containersOf } from '../scenario/file/surroundings/objects.ts';
 import { withTag } from './manifests.ts';
 
 const pullFailures = ['ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull'];

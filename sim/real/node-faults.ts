@@ -3,7 +3,7 @@
 import { present } from '../../cluster/assert.ts';
 import type { Rig, RigHost, Undo as RigUndo } from '../../runtime/rig/types.ts';
 import { sleep } from '../../sdk/environment.ts';
-import type { Degradation } from '../scenario/degradation.ts';
+import type { Degradation } from '../scenario/file/degradation.ts';
 import type { Cut, Hosts } from '../scenario/runner/any-cluster.ts';
 import { adjust, together } from '../scenario/runner/overlap.ts';
 import type { Undo } from '../scenario/runner/overlap.ts';

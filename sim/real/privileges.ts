@@ -1,8 +1,8 @@
 // Keeps pods from reaching past their host to the computer, whose kernel they share, unless the user allows it.
 
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import type { Manifest } from '../scenario/manifests.ts';
-import { containerPaths } from '../scenario/image-names.ts';
+import type { Manifest } from '../scenario/file/manifests.ts';
+import { containerPaths } from '../scenario/file/image-names.ts';
 import { BadInput } from '../world/artefact.ts';
 
 /** Those that a container has anyway, and those that end at its own namespaces and limits. */

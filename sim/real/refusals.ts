@@ -1,11 +1,11 @@
 // What a scenario may ask of the simulator, but not of real hosts.
 
 import type { YamlPath } from '../../cluster/objects/values/yaml.ts';
-import { isProgramAction } from '../scenario/faults.ts';
-import type { Blow } from '../scenario/faults.ts';
-import type { Scenario } from '../scenario/load.ts';
-import { nodeGroup } from '../scenario/nodes.ts';
-import { isPodTarget } from '../scenario/pod-target.ts';
+import { isProgramAction } from '../scenario/file/faults.ts';
+import type { Blow } from '../scenario/file/faults.ts';
+import type { Scenario } from '../scenario/file/load.ts';
+import { nodeGroup } from '../scenario/file/nodes.ts';
+import { isPodTarget } from '../scenario/file/pod-target.ts';
 import { BadInput } from '../world/artefact.ts';
 import { allFaults } from './all-faults.ts';
 

@@ -12,7 +12,7 @@ import type { KubeObject } from '../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../sdk/client.ts';
 import { loadPolicy } from '../world/policy/load.ts';
 import { applicationId } from '../scenario/runner/applications.ts';
-import type { ScenarioNode } from '../scenario/nodes.ts';
+import type { ScenarioNode } from '../scenario/file/nodes.ts';
 import { playChange } from './change.ts';
 import type { Played } from './change.ts';
 import { controlPlaneOf, spreadVoters } from './copy/membership.ts';

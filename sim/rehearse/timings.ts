@@ -2,8 +2,8 @@
 
 import type { Timings } from '../../cluster/state/nodes/timings.ts';
 import { BadInput } from '../world/artefact.ts';
-import { check } from '../scenario/file.ts';
-import { timings } from '../scenario/values.ts';
+import { check } from '../scenario/file/read.ts';
+import { timings } from '../scenario/file/values.ts';
 import type { Platform } from './report.ts';
 
 export interface TimingsChoice {

@@ -2,7 +2,7 @@
 
 import { loadPolicy } from '../world/policy/load.ts';
 import { BadInput } from '../world/artefact.ts';
-import { zoneOf, zonesOf } from '../scenario/nodes.ts';
+import { zoneOf, zonesOf } from '../scenario/file/nodes.ts';
 import { judge } from './model/judge.ts';
 import { createModel } from './model/model.ts';
 import type { Model } from './model/model.ts';

@@ -6,7 +6,7 @@ import { matchesSelector } from '../../cluster/objects/selector.ts';
 import type { PersistentVolumeClaim } from '../../cluster/objects/kinds/storage.ts';
 import type { Workload } from '../scenario/runner/applications.ts';
 import type { Budget } from '../scenario/runner/judging/measure.ts';
-import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/nodes.ts';
+import { hostnameLabel, zoneLabel, zoneOf, zonesOf } from '../scenario/file/nodes.ts';
 import { usesNodeAddress } from './copy/ties.ts';
 import { ofKind } from './copy/types.ts';
 import type { Traits } from './copy/types.ts';

@@ -8,7 +8,7 @@ import { foundingKeys, tokenKeysResource } from '../../cluster/api/access/keys.t
 import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
 import { installedDescriptions } from '../../runtime/api/descriptions.ts';
-import type { ExecRule } from '../scenario/schema.ts';
+import type { ExecRule } from '../scenario/file/schema.ts';
 import type { ExecResult } from '../world/ports/containers/flows.ts';
 import { simNetworkConfig } from '../world/ports/pod-network.ts';
 import { applyManifests } from '../scenario/runner/manifests/apply.ts';
@@ -16,7 +16,7 @@ import { withCluster } from '../scenario/runner/simulated/cluster.ts';
 import type { Cluster } from '../scenario/runner/simulated/cluster.ts';
 import { hostController } from '../scenario/runner/simulated/controllers.ts';
 import { prepareNodes, waitUntil } from '../scenario/runner/setup.ts';
-import type { Scenario } from '../scenario/load.ts';
+import type { Scenario } from '../scenario/file/load.ts';
 import type { Credentials } from './credentials.ts';
 import { withLoopback } from './loopback.ts';
 import { createPace } from './pace.ts';

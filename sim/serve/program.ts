@@ -7,7 +7,7 @@ import type { Writable } from 'node:stream';
 import { isMissingProgram } from '../../runtime/host/missing-program.ts';
 import { send } from '../../runtime/host/proc.ts';
 import { BadInput } from '../world/artefact.ts';
-import type { ProgramSpec } from '../scenario/load.ts';
+import type { ProgramSpec } from '../scenario/file/load.ts';
 import { isRunnable, processTree } from './process-tree.ts';
 
 export interface Program {

@@ -137,7 +137,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     async close() {
       forget(ending);
       await Promise.all(peers.map((peer) => peer.stop().catch(() => peer.kill())));
-      const { removePods } = await import('../../runtime/admin/remove-pods.ts');
+      const { removePods } = await import('../../runtime/admin/machine/remove-pods.ts');
       const { leftovers } = await import('./leftovers.ts');
       const ids = [];
       for (const peer of peers) {

@@ -13,7 +13,7 @@ import { configMap, paths } from './workloads.ts';
 import { clientOf, readCredentials } from './client.ts';
 import { readSettings } from '../../runtime/peer/settings.ts';
 import { createKeyFile } from '../../runtime/admin/backup/key.ts';
-import { removePods } from '../../runtime/admin/remove-pods.ts';
+import { removePods } from '../../runtime/admin/machine/remove-pods.ts';
 
 const on = clusterTests(test, { peers: 3, runtime: 'process' });
 let last: TestPeer;

@@ -18,7 +18,7 @@ import { schedule } from '../../runtime/cli/backup/backup-schedule.ts';
 import { down, restart, start, stop } from '../../runtime/cli/compose/lifecycle.ts';
 import { ps } from '../../runtime/cli/compose/ps.ts';
 import { deploy } from '../../runtime/cli/deploy/deploy.ts';
-import { release } from '../../runtime/cli/deploy/release.ts';
+import { release } from '../../runtime/admin/deploy-steps/release.ts';
 import { createToken, deleteToken, rotateKeys } from '../../runtime/cli/membership/token.ts';
 import { status } from '../../runtime/cli/status.ts';
 import { computer, runOn } from '../../runtime/client/computer.ts';

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judgeProperties, runScenario, scenarioText } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { isPortable } from './warnings.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-checks-'));

@@ -4,9 +4,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
-import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
-import { isFinding, remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
+import { playCourse } from '../../sim/scenario/runner/crash-trial/course.ts';
+import { subjectOf } from '../../sim/scenario/runner/crash-trial/subject.ts';
+import { isFinding, remainsOf, tryState } from '../../sim/scenario/runner/crash-trial/trial.ts';
 import {
   app,
   brief,

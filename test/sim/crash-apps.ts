@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
-import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { CrashSearch } from '../../sim/scenario/explore/crash-search/search.ts';
 import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 

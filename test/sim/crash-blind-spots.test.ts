@@ -5,13 +5,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { planStates } from '../../sim/scenario/explore/crashes/plan.ts';
-import { CrashSearch } from '../../sim/scenario/explore/crashes/search.ts';
+import { planStates } from '../../sim/scenario/explore/crash-search/plan.ts';
+import { CrashSearch } from '../../sim/scenario/explore/crash-search/search.ts';
 import { PathPatterns } from '../../sim/programs/kernel/path-patterns.ts';
-import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
-import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
-import { Session } from '../../sim/scenario/runner/crashes/session.ts';
-import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
+import { playCourse } from '../../sim/scenario/runner/crash-trial/course.ts';
+import { crashText } from '../../sim/scenario/runner/crash-trial/description.ts';
+import { Session } from '../../sim/scenario/runner/crash-trial/session.ts';
+import { subjectOf } from '../../sim/scenario/runner/crash-trial/subject.ts';
 import {
   app,
   brief,

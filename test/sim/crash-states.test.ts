@@ -12,7 +12,7 @@ import { runScenario, scenarioPage } from '../../sim/index.ts';
 import { imageOfExecutable } from '../../sim/programs/images/executable.ts';
 import { Examination } from '../../sim/scenario/examine/examination.ts';
 import { crashStatesLines } from '../../sim/scenario/output/crash-states.ts';
-import { copyCrashState } from '../../sim/scenario/runner/crashes/replay.ts';
+import { copyCrashState } from '../../sim/scenario/runner/crash-trial/replay.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 import { BadInput, BadInputAtSeed } from '../../sim/world/artefact.ts';
 import { app, brief, dir, functions, idle, onLinux, open, root, search } from './crash-apps.ts';

@@ -10,13 +10,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runScenario } from '../../sim/index.ts';
 import { programLimits } from '../../sim/programs/limits.ts';
-import { findCause } from '../../sim/scenario/explore/crashes/causes.ts';
-import { singleCrashesLike } from '../../sim/scenario/explore/crashes/single-crash.ts';
-import { Trials } from '../../sim/scenario/explore/crashes/trials.ts';
-import { playCourse } from '../../sim/scenario/runner/crashes/course.ts';
-import { crashText } from '../../sim/scenario/runner/crashes/description.ts';
-import { subjectOf } from '../../sim/scenario/runner/crashes/subject.ts';
-import { remainsOf, tryState } from '../../sim/scenario/runner/crashes/trial.ts';
+import { findCause } from '../../sim/scenario/explore/crash-search/causes.ts';
+import { singleCrashesLike } from '../../sim/scenario/explore/crash-search/single-crash.ts';
+import { Trials } from '../../sim/scenario/explore/crash-search/trials.ts';
+import { playCourse } from '../../sim/scenario/runner/crash-trial/course.ts';
+import { crashText } from '../../sim/scenario/runner/crash-trial/description.ts';
+import { subjectOf } from '../../sim/scenario/runner/crash-trial/subject.ts';
+import { remainsOf, tryState } from '../../sim/scenario/runner/crash-trial/trial.ts';
 import {
   app,
   brief,

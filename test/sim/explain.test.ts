@@ -10,7 +10,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import { runScenario, scenarioPage, scenarioText } from '../../sim/index.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { withRecording } from '../../sim/scenario/runner/explain/reruns.ts';
 import { stopAndVisit } from '../../sim/scenario/runner/stop.ts';
 import { rerunOf } from '../../sim/scenario/runner/run.ts';

@@ -22,7 +22,7 @@ import {
 import { takeOverDns, updateIngress } from '../../runtime/admin/ingress/update.ts';
 import { withRestored } from '../../sim/rehearse/restore.ts';
 import { fromScenario } from '../../sim/rehearse/sources.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { runSteps } from '../../runtime/admin/chores/steps.ts';
 import { planUpkeep } from '../../runtime/admin/chores/upkeep.ts';
 

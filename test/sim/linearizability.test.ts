@@ -9,7 +9,7 @@ import { createRandom } from '../../cluster/random.ts';
 import type { Random } from '../../cluster/random.ts';
 import { checkLinearizable } from '../../sim/world/check/api/linearizability.ts';
 import type { Operation, Timed, Value } from '../../sim/world/check/api/linearizability.ts';
-import { checkLinearizable as checkForScenario } from '../../sim/scenario/linearizability.ts';
+import { checkLinearizable as checkForScenario } from '../../sim/scenario/file/linearizability.ts';
 import { createClientsOracle } from '../../sim/world/check/api/clients.ts';
 import { stage } from './stage.ts';
 

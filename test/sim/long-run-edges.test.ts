@@ -11,7 +11,7 @@ import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { withDrawnFaults } from '../../sim/scenario/runner/faults/drawn-faults.ts';
 import { chaosMoves } from '../../sim/scenario/explore/chaos-plans.ts';
 import { scenarioLimits } from '../../sim/scenario/limits.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { openScenario } from '../../sim/scenario/runner/open.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';
 

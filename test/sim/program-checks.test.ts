@@ -9,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { explore, rehearse, runScenario } from '../../sim/index.ts';
 import { stagesOf } from '../../sim/operator/stages.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { exploreUntilFound } from './first-finding.ts';
 import { workload } from './manifests.ts';
 

@@ -9,7 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BadInput, runScenario } from '../../sim/index.ts';
 import { startThread } from '../../sim/programs/bindings/thread.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { applyManifests } from '../../sim/scenario/runner/manifests/apply.ts';
 import { withCluster } from '../../sim/scenario/runner/simulated/cluster.ts';
 import { checkBindings } from '../../sim/scenario/runner/simulated/node-check.ts';

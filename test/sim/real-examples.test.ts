@@ -4,7 +4,7 @@ import { globSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import findLostWrites from '../../examples/real/lost-writes.mjs';
-import { asWritten, loadScenario } from '../../sim/scenario/load.ts';
+import { asWritten, loadScenario } from '../../sim/scenario/file/load.ts';
 
 for (const name of ['nats', 'redis', 'postgres', 'etcd']) {
   test(`both scenarios for ${name} load, and differ only in their settings`, async () => {

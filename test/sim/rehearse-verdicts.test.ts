@@ -14,7 +14,7 @@ import { withRestored } from '../../sim/rehearse/restore.ts';
 import { runTrial } from '../../sim/rehearse/trial.ts';
 import { createInjector } from '../../sim/scenario/runner/faults/inject.ts';
 import { startMeasuring } from '../../sim/scenario/runner/judging/measure.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { budget, on, workload } from './manifests.ts';
 
 const three = [{ count: 3 }],

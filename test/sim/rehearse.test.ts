@@ -8,7 +8,7 @@ import { withRestored } from '../../sim/rehearse/restore.ts';
 import { fromScenario } from '../../sim/rehearse/sources.ts';
 import { measureStartup } from '../../sim/rehearse/startup.ts';
 import { failuresOf, runTrial } from '../../sim/rehearse/trial.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { budget, on, workload } from './manifests.ts';
 
 const withClaim = {

@@ -12,7 +12,7 @@ import { stringify } from 'yaml';
 import { layerArchive } from '../../runtime/engines/images/archive.ts';
 import { imagesOf } from '../../sim/real/manifests.ts';
 import { withSeeds } from '../../sim/scenario/runner/images/used-images.ts';
-import { asWritten, loadScenario, loadVariant } from '../../sim/scenario/load.ts';
+import { asWritten, loadScenario, loadVariant } from '../../sim/scenario/file/load.ts';
 import { scenarioYaml } from '../../sim/scenario/output/yaml.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';
 import { BadInput } from '../../sim/world/artefact.ts';

@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
 import { runScenario, scenarioText } from '../../sim/index.ts';
-import { parsePodTarget } from '../../sim/scenario/pod-target.ts';
-import { parseWaitGoal } from '../../sim/scenario/wait.ts';
+import { parsePodTarget } from '../../sim/scenario/file/pod-target.ts';
+import { parseWaitGoal } from '../../sim/scenario/file/wait.ts';
 import { workload } from './manifests.ts';
 
 const web = { apiVersion: 'apps/v1', kind: 'Deployment' },

@@ -3,10 +3,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
-import { expandFaults, faultRule, targetNodes } from '../../sim/scenario/faults.ts';
-import { check, locator } from '../../sim/scenario/file.ts';
-import { expandNodes, nodeGroup } from '../../sim/scenario/nodes.ts';
-import { duration, timings } from '../../sim/scenario/values.ts';
+import { expandFaults, faultRule, targetNodes } from '../../sim/scenario/file/faults.ts';
+import { check, locator } from '../../sim/scenario/file/read.ts';
+import { expandNodes, nodeGroup } from '../../sim/scenario/file/nodes.ts';
+import { duration, timings } from '../../sim/scenario/file/values.ts';
 
 const parse = (schema, value) =>
   check(

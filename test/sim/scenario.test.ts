@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { createRandom } from '../../cluster/random.ts';
 import { BadInput, runScenario, scenarioCsv, scenarioJsonSchema, scenarioPage, scenarioText } from '../../sim/index.ts';
 import { createTally } from '../../sim/scenario/runner/judging/tally.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { budget, on, workload } from './manifests.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-scenario-'));

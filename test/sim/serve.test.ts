@@ -11,7 +11,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { contentsOf } from '../../cluster/state/state.ts';
 import { openClient } from '../../runtime/client/requests.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { createCredentials, saveKubeconfig } from '../../sim/serve/credentials.ts';
 import { openGateway } from '../../sim/serve/gateway.ts';
 import { withLiveCluster } from '../../sim/serve/live.ts';

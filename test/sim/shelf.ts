@@ -1,7 +1,7 @@
 // Scenarios in which a workload uses programs/shelf.mjs.
 
 import * as assert from 'uvu/assert';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';
 
 export const login = [

@@ -5,7 +5,7 @@ import { isReady } from '../../cluster/objects/conditions.ts';
 import { isActive } from '../../cluster/objects/kinds/pod-state.ts';
 import { resources } from '../../cluster/objects/objects.ts';
 import { list } from '../../cluster/state/query.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { withCluster } from '../../sim/scenario/runner/simulated/cluster.ts';
 import { enforceMemory } from '../../sim/scenario/runner/simulated/memory.ts';
 import { watchRest } from '../../sim/scenario/runner/simulated/rest.ts';

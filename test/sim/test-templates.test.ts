@@ -9,8 +9,8 @@ import * as assert from 'uvu/assert';
 import { explore, runScenario } from '../../sim/index.ts';
 import { requireSupervisor } from '../../sim/programs/linux/computer.ts';
 import { withDrawnFaults } from '../../sim/scenario/runner/faults/drawn-faults.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
-import { fileOrProject } from '../../sim/scenario/project-scenario.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
+import { fileOrProject } from '../../sim/scenario/file/project-scenario.ts';
 import { exploreUntilFound } from './first-finding.ts';
 import { isPortable } from './warnings.ts';
 

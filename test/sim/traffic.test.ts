@@ -7,7 +7,7 @@ import { parse as parseCsv } from 'csv-parse/sync';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BadInput, findCapacity, runScenario, scenarioCsv, scenarioPage, scenarioText } from '../../sim/index.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { on, workload } from './manifests.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-traffic-'));

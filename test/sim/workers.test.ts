@@ -7,7 +7,7 @@ import { checkPlan } from '../../sim/world/faults/check.ts';
 import { drawPlan } from '../../sim/world/faults/plan.ts';
 import { rehearse, runScenario } from '../../sim/index.ts';
 import { runPlan } from '../../sim/swarm/run.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { workload } from './manifests.ts';
 
 test("a scenario's last nodes are workers, and may have labels that only an administrator can set", async () => {

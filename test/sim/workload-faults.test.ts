@@ -6,7 +6,7 @@ import { explore } from '../../sim/index.ts';
 import { excerptsOf } from '../../sim/scenario/examine/excerpts.ts';
 import { chaosMoves } from '../../sim/scenario/explore/chaos-plans.ts';
 import { scenarioOf } from '../../sim/scenario/explore/plans.ts';
-import { loadScenario } from '../../sim/scenario/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { withDrawnFaults } from '../../sim/scenario/runner/faults/drawn-faults.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';
 import { shelf, values } from './shelf.ts';

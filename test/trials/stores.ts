@@ -10,7 +10,7 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { table } from '../../runtime/cli/status.ts';
+import { table } from '../../runtime/client/table.ts';
 import { runTrial } from './runner/trial.ts';
 import { cutPlainDisk } from './stores/plain-disk.ts';
 import { stores } from './stores/reports.ts';

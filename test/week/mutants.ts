@@ -19,7 +19,7 @@ export const mutants = {
     week: 'a data rollback returns to the point of the last deployment',
     swaps: [
       swap(
-        'runtime/cli/deploy/data-rollback.ts',
+        'runtime/admin/deploy-steps/data-rollback.ts',
         'recorded.name',
         'list.points.at(-1).name',
         'await watchPoint(rollback, ',
@@ -39,34 +39,36 @@ export const mutants = {
   'only-the-old-release-serves': {
     check: 'data/unasked',
     week: 'a crashing worker does not take back the orders of a working site',
-    swaps: [swap('runtime/cli/deploy/serving.ts', 'entrancesOf(attempt.units, failure.migrations)', '[]')],
+    swaps: [swap('runtime/admin/deploy-steps/serving.ts', 'entrancesOf(attempt.units, failure.migrations)', '[]')],
   },
   'a-hang-only-warns': {
     check: 'truth/bad-release',
     week: 'a release that hangs fails where a rollback is asked for',
-    swaps: [swap('runtime/cli/deploy/release.ts', 'rollsBack ? flags.timeout : undefined', 'undefined')],
+    swaps: [swap('runtime/admin/deploy-steps/release.ts', 'rollsBack ? flags.timeout : undefined', 'undefined')],
   },
   'timeout-ignored': {
     check: 'truth/hang',
     week: 'a release that hangs fails where a rollback is asked for',
-    swaps: [swap('runtime/cli/deploy/sites.ts', 'stallMs', 'stallMs && Infinity', 'computer().console.error, ')],
+    swaps: [
+      swap('runtime/admin/deploy-steps/sites.ts', 'stallMs', 'stallMs && Infinity', 'computer().console.error, '),
+    ],
   },
   'no-monitor': {
     check: 'truth/late-crash',
     week: 'a crash within the monitored period fails the deployment',
-    swaps: [swap('runtime/cli/deploy/release.ts', 'rollsBack', 'false', 'const outcome = ')],
+    swaps: [swap('runtime/admin/deploy-steps/release.ts', 'rollsBack', 'false', 'const outcome = ')],
   },
   'points-follow-depends-on': {
     check: 'data/no-point',
     week: 'a required restore point is taken without depends_on',
-    swaps: [swap('runtime/cli/deploy/release.ts', 'requiresPoint(next)', 'false')],
+    swaps: [swap('runtime/admin/deploy-steps/release.ts', 'requiresPoint(next)', 'false')],
   },
   'point-before-record': {
     check: 'truth/release',
     week: 'a deployment that dies after its restore point is the one that a rollback undoes',
     swaps: [
-      swap('runtime/cli/deploy/restore-point.ts', 'await store.save(attemptWith(undefined))', 'null'),
-      swap('runtime/cli/deploy/restore-point.ts', 'await store.save(attemptWith(point.name))', 'null'),
+      swap('runtime/admin/deploy-steps/restore-point.ts', 'await store.save(attemptWith(undefined))', 'null'),
+      swap('runtime/admin/deploy-steps/restore-point.ts', 'await store.save(attemptWith(point.name))', 'null'),
     ],
   },
   'forgetful-chore': {
@@ -124,17 +126,19 @@ export const mutants = {
   'one-look-before-the-fill': {
     check: 'data/unasked',
     week: 'a site that recovers while the new volumes fill keeps its orders',
-    swaps: [swap('runtime/cli/deploy/serving.ts', 'reason !== undefined', 'reason !== undefined && dueAtMs < 0')],
+    swaps: [
+      swap('runtime/admin/deploy-steps/serving.ts', 'reason !== undefined', 'reason !== undefined && dueAtMs < 0'),
+    ],
   },
   'gap-ignored': {
     check: 'data/two-instants',
     week: 'rows and photos that were taken in turn do not go back unasked',
-    swaps: [swap('runtime/cli/deploy/auto-rollback.ts', 'gapMs <= pointLimits.gapMsMax', 'true')],
+    swaps: [swap('runtime/admin/deploy-steps/auto-rollback.ts', 'gapMs <= pointLimits.gapMsMax', 'true')],
   },
   'undo-point-needs-its-copy': {
     check: 'data/no-undo',
     week: 'a rollback can be undone although its volume takes long to copy',
-    swaps: [swap('runtime/cli/backup/point-restore.ts', 'true', 'false', 'needsOnlyInstant: ')],
+    swaps: [swap('runtime/admin/backup/point-restore.ts', 'true', 'false', 'needsOnlyInstant: ')],
   },
   'chores-ignore-points': {
     check: 'chore/point',

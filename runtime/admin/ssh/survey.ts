@@ -6,7 +6,7 @@ import { shellWord } from '../../../cluster/shell-word.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { policyFolder } from '../firewall/firewalld.ts';
 import { ufwMark } from '../firewall/ufw.ts';
-import { servicePaths } from '../service-unit.ts';
+import { servicePaths } from '../service/service-unit.ts';
 import type { Connection } from './connection.ts';
 import { installPaths, programs } from './software.ts';
 import { computer } from '../../client/computer.ts';

@@ -1,6 +1,6 @@
 // The script of `shoal reboot --upgrade`, which updates a machine's packages.
 
-import { serviceName, servicePaths } from '../service-unit.ts';
+import { serviceName, servicePaths } from '../service/service-unit.ts';
 import { finishDpkg, patientAptGet } from './apt.ts';
 import { managerOf } from './software.ts';
 

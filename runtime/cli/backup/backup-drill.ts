@@ -11,7 +11,7 @@ import type { ClientFlags } from '../../client/requests.ts';
 import { until } from '../../client/waiting.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { describeDrills } from '../status/backup-status.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 import { ifPeerIsTooOld } from '../../client/old-peers.ts';
 
 export interface DrillFlags extends ClientFlags {

@@ -24,10 +24,10 @@ import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { openClient, patient } from '../../client/requests.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { prepareAfterRefresh } from './after-refresh.ts';
 import type { NamespaceRestoreFlags } from './namespace-restore.ts';
-import { confirmRestore, describePoint, takeUndoPoint } from './point-restore.ts';
+import { confirmRestore, describePoint, takeUndoPoint } from '../../admin/backup/point-restore.ts';
 import { withRestoreLock } from '../volume/restore-lock.ts';
 
 export const copiedFromAnnotation = shoalKey('copied-from');

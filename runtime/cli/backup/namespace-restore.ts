@@ -13,7 +13,7 @@ import { computer } from '../../client/computer.ts';
 import { openClient, patient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { find, restoreInto } from '../../admin/backup/namespace-restore.ts';
 import { pushLostImages } from '../../admin/backup/namespace-images.ts';
 import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';

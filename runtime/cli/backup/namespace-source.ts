@@ -20,7 +20,7 @@ import { WrongCall } from '../terminal/arguments.ts';
 import { scheduledRepository } from '../volume/volume-restore.ts';
 import { claimNames } from './data-restore.ts';
 import type { NamespaceRestoreFlags } from './namespace-restore.ts';
-import { describePoints } from './point-restore.ts';
+import { describePoints } from '../../admin/backup/point-restore.ts';
 
 /**
  * Finds the backup or restore point to restore from. A restore point holds no API objects, so it is returned without a

@@ -40,12 +40,12 @@ import { isInside, overlaps } from '../../admin/deploy/changes/nested-claims.ts'
 import { mayRun } from '../../admin/deploy/live/stop.ts';
 import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy, containerIn } from '../../admin/deploy/translate/deployed.ts';
-import { folderQuestion } from '../deploy/plan.ts';
-import { confirmLosses } from '../deploy/protection.ts';
-import { warn } from '../deploy/report.ts';
+import { folderQuestion } from '../../admin/deploy-steps/plan.ts';
+import { confirmLosses } from '../../admin/deploy-steps/protection.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { confirmed } from '../terminal/ask.ts';
-import { createProgress } from '../terminal/progress.ts';
+import { confirmed } from '../../client/ask.ts';
+import { createProgress } from '../../client/progress.ts';
 import { interruption, locked } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';

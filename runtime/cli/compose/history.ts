@@ -9,7 +9,7 @@ import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { readReleases } from '../../admin/deploy/releases/release-store.ts';
 import { filesIn, profilesIn } from '../../admin/deploy/sources/record.ts';
 import { computer } from '../../client/computer.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 
 export interface HistoryFlags extends ProjectFlags {
   readonly output: 'text' | 'json';

@@ -10,7 +10,7 @@ import { openCompose, withAllProfiles } from '../../admin/deploy/compose/compose
 import { storedImagesFor } from '../../admin/deploy/images/images.ts';
 import { containerIn, containersPath } from '../../admin/deploy/translate/deployed.ts';
 import { computer } from '../../client/computer.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 
 export interface OutdatedFlags extends ProjectFlags {
   readonly output: 'text' | 'json';

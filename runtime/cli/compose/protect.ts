@@ -4,9 +4,9 @@ import { nameProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { readProtection, setProtection } from '../../admin/compose/protection.ts';
 import { computer } from '../../client/computer.ts';
-import { confirmLosses } from '../deploy/protection.ts';
-import type { ConsentFlags } from '../deploy/protection.ts';
-import { warn } from '../deploy/report.ts';
+import { confirmLosses } from '../../admin/deploy-steps/protection.ts';
+import type { ConsentFlags } from '../../admin/deploy-steps/protection.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 import { locked, withOwnNamespace } from './terminal.ts';
 
 export async function protect(flags: ProjectFlags): Promise<void> {

@@ -10,7 +10,7 @@ import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { historyOf } from '../../admin/compose/runs.ts';
 import { kinds, serviceOf } from '../../admin/deploy/live/installed.ts';
 import { computer } from '../../client/computer.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 import { ageText } from '../terminal/age.ts';
 import { compileTemplate } from './template.ts';
 

@@ -27,7 +27,7 @@ import { remoteCommand } from '../../client/remote-command.ts';
 import { until } from '../../client/waiting.ts';
 import { prepareRun } from '../deploy/deploy.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { createProgress } from '../terminal/progress.ts';
+import { createProgress } from '../../client/progress.ts';
 import { variablesOf } from './exec.ts';
 import type { CommandFlags } from './exec.ts';
 import { interruption, locked, wantsTerminal, withStreams } from './terminal.ts';

@@ -18,7 +18,7 @@ import { describeTime } from '../../admin/deploy/translate/schedules.ts';
 import { terminationOf } from '../../admin/deploy/live/verdict.ts';
 import { computer } from '../../client/computer.ts';
 import { openClient } from '../../client/requests.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 
 export interface SchedulesFlags extends ProjectFlags {
   readonly output: 'text' | 'json';

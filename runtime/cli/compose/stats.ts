@@ -8,7 +8,7 @@ import type { WorkloadUse } from '../../../cluster/protocol/memory.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { openProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveService, ProjectFlags } from '../../admin/compose/project.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 import { formatted } from './ps.ts';
 
 export interface StatsFlags extends ProjectFlags {

@@ -11,7 +11,7 @@ import type { Deletion } from '../../admin/compose/deleted-volumes.ts';
 import { nameProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { computer } from '../../client/computer.ts';
-import { warn } from '../deploy/report.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 import { locked } from './terminal.ts';
 
 export interface UndeleteFlags extends ProjectFlags {

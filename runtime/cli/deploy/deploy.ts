@@ -9,7 +9,7 @@ import { isUnnamedClaim } from '../../admin/compose/run-volumes.ts';
 import { projectClient } from '../../admin/deploy/live/client.ts';
 import type { PatientClient } from '../../admin/deploy/live/client.ts';
 import { openCompose, withAllProfiles } from '../../admin/deploy/compose/compose.ts';
-import type { Compose, ComposeFlags } from '../../admin/deploy/compose/compose.ts';
+import type { Compose } from '../../admin/deploy/compose/compose.ts';
 import { exportOf } from '../../admin/deploy/live/exports.ts';
 import { namespaceFor } from '../../admin/deploy/live/history.ts';
 import { findIn, workloadsIn, write } from '../../admin/deploy/live/installed.ts';
@@ -26,7 +26,6 @@ import type { Request } from '../../admin/deploy/request.ts';
 import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout/rollout.ts';
 import { selectServices } from '../../admin/deploy/compose/selection.ts';
-import type { SelectionFlags } from '../../admin/deploy/compose/selection.ts';
 import { leftOutFiles, overruledFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
 import { checkoutOf, serviceNamed, withLastFiles, withSources } from '../../admin/deploy/sources/record.ts';
 import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
@@ -50,47 +49,22 @@ import type { Endpoint } from '../../client/kubeconfig.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { pushUntagged } from '../image/image-push.ts';
-import { createProgress } from '../terminal/progress.ts';
-import { afterError, afterFailure } from './auto-rollback.ts';
-import type { Interruption } from './auto-rollback.ts';
+import { createProgress } from '../../client/progress.ts';
+import { afterError, afterFailure } from '../../admin/deploy-steps/auto-rollback.ts';
+import type { Interruption } from '../../admin/deploy-steps/auto-rollback.ts';
+import type { DeployFlags } from '../../admin/deploy-steps/flags.ts';
 import { keptVolumeWarnings } from './kept-volumes.ts';
 import { checkFiles, checkProfiles } from './left-out.ts';
-import { announceVolumes, folderQuestion } from './plan.ts';
+import { announceVolumes, folderQuestion } from '../../admin/deploy-steps/plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
 import { warnOnce } from './repeated-warnings.ts';
-import { release } from './release.ts';
+import { release } from '../../admin/deploy-steps/release.ts';
 import { settleNeighbours } from './neighbours.ts';
-import { addressLines, reportDomains, warn } from './report.ts';
+import { addressLines, reportDomains, warn } from '../../admin/deploy-steps/report.ts';
 import { shortageWarnings } from './shortages.ts';
-import { rollBackProject } from './rollback.ts';
+import { rollBackProject } from '../../admin/deploy-steps/rollback.ts';
 import { checkStored, openIfReachable } from './stored-variables.ts';
 import { checkVanishing, warnOfVanishing } from './vanishing.ts';
-
-export interface DeployFlags extends ClientFlags, ComposeFlags, SelectionFlags {
-  readonly pull?: boolean;
-  /** False with --no-build. */
-  readonly build?: NonNullable<Request['build']>;
-  readonly prune?: boolean;
-  readonly forceRecreate?: boolean;
-  readonly yes?: boolean;
-  /** The project's name, as consent. */
-  readonly confirm?: string;
-  /** The variables, files and profiles that are dropped on purpose. */
-  readonly unset?: readonly string[];
-  readonly dryRun?: boolean;
-  readonly rollback?: boolean;
-  readonly rollbackOnFailure?: boolean;
-  readonly keepSetAside?: boolean;
-  readonly to?: number;
-  readonly data?: boolean;
-  readonly releaseVariables?: boolean;
-  readonly point?: string;
-  /** False with --no-restore-point. */
-  readonly restorePoint?: boolean;
-  readonly print?: boolean;
-  readonly nodes?: number;
-  readonly timeout: number;
-}
 
 const clientFor = (flags: ClientFlags): Client => projectClient(endpointOf(flags));
 

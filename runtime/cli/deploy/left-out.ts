@@ -2,7 +2,7 @@
 
 import { stripVTControlCharacters } from 'node:util';
 import type { LeftOutFile, Straggler } from '../../admin/deploy/sources/left-out.ts';
-import { warn } from './report.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 import type { Strictness } from './vanishing.ts';
 
 /** More would bury the advice. */

@@ -25,8 +25,8 @@ import type { Manifest } from '../../admin/deploy/translate/context.ts';
 import type { KnownConfig } from '../../admin/deploy/translate/deployed.ts';
 import { imageNameOf } from '../../admin/deploy/translate/project.ts';
 import { translate } from '../../admin/deploy/translate/translate.ts';
-import { announceVolumes } from './plan.ts';
-import { warn } from './report.ts';
+import { announceVolumes } from '../../admin/deploy-steps/plan.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 
 export async function objectsForNewCluster(
   compose: Compose,

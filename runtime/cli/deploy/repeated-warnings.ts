@@ -3,7 +3,7 @@
 import { hashText } from '../../../cluster/random.ts';
 import type { Choices } from '../../admin/deploy/live/choices.ts';
 import { computer } from '../../client/computer.ts';
-import { warn } from './report.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 
 /** Each takes about 10 bytes of the project's record. Those beyond it are repeated. */
 const rememberedMax = 500;

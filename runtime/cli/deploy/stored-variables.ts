@@ -9,7 +9,7 @@ import { storedIn } from '../../admin/deploy/variables/stored.ts';
 import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { warn } from './report.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 
 /** For commands that also work without a cluster. */
 export function openIfReachable(flags: ClientFlags & ComposeFlags): Promise<Compose> {

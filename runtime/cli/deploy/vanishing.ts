@@ -1,7 +1,7 @@
 // Stops a deployment that would drop a value only because the deployer lacks its variable, or warns of that.
 
 import type { Vanishing } from '../../admin/deploy/variables/vanishing.ts';
-import { warn } from './report.ts';
+import { warn } from '../../admin/deploy-steps/report.ts';
 
 export interface Strictness {
   /** Every vanishing value stops the deployment. */

@@ -8,7 +8,7 @@ import type { Connection } from '../../admin/ssh/connection.ts';
 import { kubeconfigPath } from '../../admin/ssh/user-kubeconfig.ts';
 import { readTextFile } from '../../host/text-file.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { askSecret, confirmed } from '../terminal/ask.ts';
+import { askSecret, confirmed } from '../../client/ask.ts';
 import { describeRedundancy } from '../redundancy.ts';
 import type { ClusterStatus } from '../../admin/chores/health.ts';
 import type { SessionOptions } from '../../admin/ssh/session.ts';

@@ -6,7 +6,7 @@ import { formatFindings, hasFailures } from '../../admin/doctor/finding.ts';
 import { examineFloatingIps } from '../../admin/doctor/floating-ips.ts';
 import { checkPaths } from '../../admin/doctor/pod-network.ts';
 import { checkWorker } from '../../admin/doctor/worker.ts';
-import { checkReachable } from '../../admin/reachable.ts';
+import { checkReachable } from '../../admin/machine/reachable.ts';
 import { merged } from '../start.ts';
 import type { StartFlags } from '../start.ts';
 

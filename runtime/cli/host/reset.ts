@@ -1,13 +1,13 @@
 // `shoal reset`: removes a stopped peer from this machine, along with anything that earlier peers left behind.
 
 import { resolve } from 'node:path';
-import { removeLeftovers } from '../../admin/leftovers.ts';
+import { removeLeftovers } from '../../admin/machine/leftovers.ts';
 import { runningPeer } from '../../host/pid.ts';
-import { removePeer } from '../../admin/remove-peer.ts';
+import { removePeer } from '../../admin/machine/remove-peer.ts';
 import { isLinuxRoot } from '../../host/command.ts';
 import { holdsPeer } from '../../host/ownership.ts';
 import { readSettings } from '../../peer/settings.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 
 export interface ResetFlags {
   readonly dir: string;

@@ -6,8 +6,8 @@ import type { Command, Option } from 'commander';
 import { isNode, parseDocument } from 'yaml';
 import { applyConfig, parseConfig, readConfig, takesList, withAbsolutePath } from './config-file.ts';
 import type { Config } from './config-file.ts';
-import { servicePaths } from '../../admin/service-unit.ts';
-import { requireSystemd } from '../../admin/systemd.ts';
+import { servicePaths } from '../../admin/service/service-unit.ts';
+import { requireSystemd } from '../../admin/service/systemd.ts';
 
 type Arguments = ReadonlyMap<Option, readonly string[]>;
 

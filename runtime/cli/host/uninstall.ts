@@ -6,21 +6,21 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { readSettings } from '../../peer/settings.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { closeFirewall } from '../../admin/firewall/host-firewall.ts';
 import { runningPeer } from '../../host/pid.ts';
-import { removePeer } from '../../admin/remove-peer.ts';
-import { removeServiceConfig, removeServiceUnit } from '../../admin/service-files.ts';
+import { removePeer } from '../../admin/machine/remove-peer.ts';
+import { removeServiceConfig, removeServiceUnit } from '../../admin/service/service-files.ts';
 import { ownedIn, removeIfEmpty } from '../../host/ownership.ts';
-import { servicePaths } from '../../admin/service-unit.ts';
+import { servicePaths } from '../../admin/service/service-unit.ts';
 import {
   installedDirectory,
   requireSystemd,
   servicePid,
   systemctl,
   useServiceEnvironment,
-} from '../../admin/systemd.ts';
-import { askPeer, leaveCluster, stopService } from '../../admin/service-control.ts';
+} from '../../admin/service/systemd.ts';
+import { askPeer, leaveCluster, stopService } from '../../admin/service/service-control.ts';
 import { isOnlyCopy } from '../../admin/chores/site.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { parts } from '../../host/data-layout.ts';

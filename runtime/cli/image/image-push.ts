@@ -20,8 +20,8 @@ import { WrongCall } from '../terminal/arguments.ts';
 import { imageScope } from './image-scope.ts';
 import type { ScopeFlags } from './image-scope.ts';
 import { imageName, megabytes } from './image-words.ts';
-import { createProgress } from '../terminal/progress.ts';
-import type { Progress } from '../terminal/progress.ts';
+import { createProgress } from '../../client/progress.ts';
+import type { Progress } from '../../client/progress.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 
 export interface PushFlags extends ScopeFlags {

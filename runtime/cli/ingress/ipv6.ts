@@ -4,7 +4,7 @@ import type { Client } from '../../../sdk/client.ts';
 import { obstacleOf } from '../../admin/ingress/installation.ts';
 import { disableIpv6, dormantIpv6Rules, enableIpv6, ipv6Standing, isIpv6On } from '../../admin/ingress/ipv6.ts';
 import type { Wait } from '../../admin/ingress/wait.ts';
-import { confirmed } from '../terminal/ask.ts';
+import { confirmed } from '../../client/ask.ts';
 
 /** Several rounds of the nodes' visits. */
 const checksMs = 45_000;

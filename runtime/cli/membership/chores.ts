@@ -6,7 +6,7 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { endAttempt, listChores, recordsChores } from '../../admin/chores/records.ts';
 import { insist, nodesOf, openSavedSite, statusOf } from '../../admin/chores/site.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 
 export async function list(flags: ClientFlags): Promise<void> {
   const site = await openSavedSite(flags);

@@ -3,7 +3,7 @@
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { owningPeer } from '../../api/http/revocation.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { localWorker } from '../../client/kubeconfig-choice.ts';
 import { openClient, openLocalClient } from '../../client/requests.ts';
 import type { Client, ClientFlags } from '../../client/requests.ts';

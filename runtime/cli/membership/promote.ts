@@ -3,7 +3,7 @@
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { within } from '../../client/waiting.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { awaitRedundancy } from '../redundancy.ts';
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 

@@ -9,7 +9,7 @@ import type { Survivor } from '../../admin/recover/survivors.ts';
 import { nameOf } from '../../admin/recover/volumes.ts';
 import type { VolumeOutlook } from '../../admin/recover/volumes.ts';
 import { computer } from '../../client/computer.ts';
-import { table } from '../status.ts';
+import { table } from '../../client/table.ts';
 import { ageText } from '../terminal/age.ts';
 
 export function logLines(survivors: readonly Survivor[], chosen: Survivor, facts: RecoveryFacts | null): string[] {

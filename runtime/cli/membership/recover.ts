@@ -23,7 +23,7 @@ import { computer } from '../../client/computer.ts';
 import { NoAnswer } from '../../client/no-answer.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { within } from '../../client/waiting.ts';
-import { agreed, confirmed } from '../terminal/ask.ts';
+import { agreed, confirmed } from '../../client/ask.ts';
 import { ageLine, backupLine, logLines, refusalLines, volumeLines } from './recover-plan.ts';
 
 export interface RecoverFlags extends ClientFlags {

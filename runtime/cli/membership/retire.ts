@@ -19,7 +19,7 @@ import { findCredentials } from '../certs/credentials.ts';
 import { connector, describeOutcome, questioner } from '../host/chore.ts';
 import type { SshFlags } from '../host/chore.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { move } from '../volume/volume.ts';
 import { leave } from './leave.ts';
 import type { LeaveFlags } from './leave.ts';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import type { ShutdownGrace } from '../../../actors/agents/shutdown.ts';
 import { shutdownLimits } from '../../../cluster/limits/shutdown.ts';
-import { servicePaths } from '../../admin/service-unit.ts';
+import { servicePaths } from '../../admin/service/service-unit.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { keepSlicesAtShutdown } from '../../host/pod-slices.ts';

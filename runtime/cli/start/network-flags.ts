@@ -16,7 +16,7 @@ import {
 } from '../../../cluster/objects/network/network-config.ts';
 import type { NetworkConfig } from '../../../cluster/objects/network/network-config.ts';
 import { defaultServiceCidr } from '../../../cluster/state/state.ts';
-import { hostNetworkIn } from '../../admin/host-networks.ts';
+import { hostNetworkIn } from '../../admin/machine/host-networks.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 

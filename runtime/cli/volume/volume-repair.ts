@@ -6,7 +6,7 @@ import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { volumeOf } from './volume.ts';
 
 export interface RepairFlags extends ClientFlags {

@@ -16,7 +16,7 @@ import { openClient } from '../../client/requests.ts';
 import type { ClientFlags, RawClient } from '../../client/requests.ts';
 import { cancelTask, withRestoreLock } from './restore-lock.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import {
   begunRestore,
   claimPath,

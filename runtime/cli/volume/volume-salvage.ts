@@ -21,7 +21,7 @@ import { openClient } from '../../client/requests.ts';
 import type { ClientFlags, RawClient } from '../../client/requests.ts';
 import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
-import { agreed } from '../terminal/ask.ts';
+import { agreed } from '../../client/ask.ts';
 import { leftoverTable } from './volume.ts';
 
 export interface SalvageFlags extends ClientFlags {

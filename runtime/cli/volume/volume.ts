@@ -13,8 +13,8 @@ import type { TaskRequest, VolumeList, VolumeSummary } from '../../../cluster/st
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { followTask, listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
-import { agreed } from '../terminal/ask.ts';
-import { table } from '../status.ts';
+import { agreed } from '../../client/ask.ts';
+import { table } from '../../client/table.ts';
 import { cancelTask } from './restore-lock.ts';
 import { computer } from '../../client/computer.ts';
 import type { WriteGuard } from '../../client/transport.ts';

@@ -41,7 +41,7 @@ import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { hash32, hashText } from '../../../cluster/random.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import type { Template } from '../model/types.ts';
 import { adjusted, gpuDevicesFilter, perDevice, tightestDevices, wholeGpu } from './gpus.ts';
 import type { DeviceChooser } from './gpus.ts';

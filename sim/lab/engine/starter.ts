@@ -3,7 +3,7 @@
 
 import type { ExperimentSpec } from '../model/schema.ts';
 import type { Template } from '../model/types.ts';
-import { patternOf } from '../../scenario/image-names.ts';
+import { patternOf } from '../../scenario/file/image-names.ts';
 
 export type Cancel = () => void;
 type After = (ms: number, run: () => void) => void;

@@ -11,7 +11,7 @@ import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds
 import { requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Deployment } from '../../../cluster/objects/types.ts';
-import type { Manifest } from '../../scenario/manifests.ts';
+import type { Manifest } from '../../scenario/file/manifests.ts';
 import { isGpuAmount } from '../model/types.ts';
 import type { Service, Template } from '../model/types.ts';
 import { rankerOf } from './priorities.ts';

@@ -1,6 +1,6 @@
 // Checks that a study's gangs and queues make sense with its clusters and workloads.
 
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { printable } from '../../scenario/output/table.ts';
 import type { PolicySpec } from '../model/schema.ts';
 import { backfills, preemptsByRank, withinLabel } from '../model/types.ts';

@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { systemPriorityClasses } from '../../../cluster/api/resources/classes.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { PodSpec } from '../../../cluster/objects/types.ts';
-import { check } from '../../scenario/file.ts';
-import type { Manifest } from '../../scenario/manifests.ts';
+import { check } from '../../scenario/file/read.ts';
+import type { Manifest } from '../../scenario/file/manifests.ts';
 
 const priorityClass = z.object({
   metadata: z.object({ name: z.string() }),

@@ -2,7 +2,7 @@
 
 import { labelOf } from '../../../cluster/objects/selector.ts';
 import type { Random } from '../../../cluster/random.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { drawState } from '../model/ages.ts';
 import { drawMs, randomFor, resample, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';

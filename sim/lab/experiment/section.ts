@@ -2,8 +2,8 @@
 
 import type { YamlPath } from '../../../cluster/objects/values/yaml.ts';
 import { BadInput } from '../../world/artefact.ts';
-import type { Locate } from '../../scenario/file.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { Locate } from '../../scenario/file/read.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import type { Emptiness, LineParser, TraceFormat } from '../../scenario/csv/read.ts';
 
 export interface Section {

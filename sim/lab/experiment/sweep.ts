@@ -1,9 +1,9 @@
 // Varies one setting of an experiment: a timing of every policy, or any field named by its path.
 
 import { BadInput } from '../../world/artefact.ts';
-import { check } from '../../scenario/file.ts';
-import type { Locate } from '../../scenario/file.ts';
-import { duration, timings } from '../../scenario/values.ts';
+import { check } from '../../scenario/file/read.ts';
+import type { Locate } from '../../scenario/file/read.ts';
+import { duration, timings } from '../../scenario/file/values.ts';
 import { experimentSchema } from '../model/schema.ts';
 import type { ExperimentSpec } from '../model/schema.ts';
 

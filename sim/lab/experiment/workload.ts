@@ -2,7 +2,7 @@
 
 import type { Random } from '../../../cluster/random.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { collectManifests } from '../../scenario/manifests.ts';
+import { collectManifests } from '../../scenario/file/manifests.ts';
 import { drawMs, randomFor, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { WorkloadSpec } from '../model/schema.ts';

@@ -3,7 +3,7 @@
 
 import { quantityValue } from '../../../cluster/objects/quantity.ts';
 import { parseDate, parseNumber } from '../../scenario/csv/cells.ts';
-import { duration } from '../../scenario/values.ts';
+import { duration } from '../../scenario/file/values.ts';
 import type { Amount, Resource } from './use.ts';
 
 /** Parses an amount such as `500m`, `8Gi`, `1.5 GB` or `40%`. A bare number means cores or bytes. */

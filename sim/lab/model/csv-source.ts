@@ -1,7 +1,7 @@
 // The schema with which a study refers to a CSV file: its path, its column headings, and the units of its bare numbers.
 
 import { z } from 'zod';
-import { duration, labelKey, positiveDuration } from '../../scenario/values.ts';
+import { duration, labelKey, positiveDuration } from '../../scenario/file/values.ts';
 import { parseAmount, parseTimestamp } from './csv-cells.ts';
 import type { Resource } from './use.ts';
 

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
-import { positiveDuration } from '../../scenario/values.ts';
+import { positiveDuration } from '../../scenario/file/values.ts';
 import { measuredSettings } from './csv-source.ts';
 import type { Source } from './csv-source.ts';
 

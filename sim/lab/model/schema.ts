@@ -7,8 +7,8 @@ import { defaultTimings } from '../../../cluster/state/nodes/timings.ts';
 import type { Timings } from '../../../cluster/state/nodes/timings.ts';
 import { schedulerSchemaFor } from '../../world/policy/load.ts';
 import type { SchedulerSpec } from '../../world/policy/load.ts';
-import { faultRule } from '../../scenario/faults.ts';
-import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/nodes.ts';
+import { faultRule } from '../../scenario/file/faults.ts';
+import { hostnameLabel, nodeGroup, zoneLabel } from '../../scenario/file/nodes.ts';
 import {
   count,
   duration,
@@ -19,7 +19,7 @@ import {
   quantity,
   share,
   timings,
-} from '../../scenario/values.ts';
+} from '../../scenario/file/values.ts';
 import {
   amounts,
   nodesSource,

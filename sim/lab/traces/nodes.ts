@@ -1,8 +1,8 @@
 // Traces of machines: Alibaba's GPU cluster of 2023 (openb) and its cluster of 2018.
 
 import { gpuResource } from '../../../actors/leader/scheduler/policies.ts';
-import { capacityOf, hostnameLabel, zoneLabel } from '../../scenario/nodes.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { capacityOf, hostnameLabel, zoneLabel } from '../../scenario/file/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { gpuModelLabel } from '../model/types.ts';
 import type { TraceFormat } from '../../scenario/csv/read.ts';
 

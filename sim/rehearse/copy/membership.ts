@@ -8,8 +8,8 @@ import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { peerIdAnnotation, taintUnschedulable } from '../../../actors/leader/node/lifecycle.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
-import { capacityOf, membersOf, zoneLabel } from '../../scenario/nodes.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import { capacityOf, membersOf, zoneLabel } from '../../scenario/file/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { isStaticPod } from './owners.ts';
 import { witnessLabel } from '../../../cluster/objects/records/nodes/witness.ts';
 

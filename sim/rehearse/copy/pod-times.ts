@@ -4,8 +4,8 @@ import { at, numberAt, textsAt } from '../../../cluster/objects/fields.ts';
 import type { Probe } from '../../../cluster/objects/lifecycle-types.ts';
 import type { Container, PodSpec } from '../../../cluster/objects/types.ts';
 import { defaultTimesMs } from '../../scenario/runner/modelled-containers.ts';
-import type { ImageRule } from '../../scenario/schema.ts';
-import { patternOf } from '../../scenario/image-names.ts';
+import type { ImageRule } from '../../scenario/file/schema.ts';
+import { patternOf } from '../../scenario/file/image-names.ts';
 
 const defaultGraceSeconds = 30;
 const unitSeconds: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3_600 };

@@ -6,7 +6,7 @@ import type { MemoryEstimates } from '../../../cluster/protocol/memory.ts';
 import type { Timings } from '../../../cluster/state/nodes/timings.ts';
 import type { Platform, RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
-import type { ClusterSpec } from '../../scenario/load.ts';
+import type { ClusterSpec } from '../../scenario/file/load.ts';
 
 export interface Snapshot extends ClusterSpec {
   readonly platform: Platform;
@@ -61,7 +61,7 @@ export interface Traits {
   readonly service?: string;
 }
 
-export { ofKind, pathOf } from '../../scenario/surroundings/objects.ts';
+export { ofKind, pathOf } from '../../scenario/file/surroundings/objects.ts';
 
 export const namespaceOf = (idOrPath: string): string => idOrPath.slice(0, idOrPath.indexOf('/'));
 

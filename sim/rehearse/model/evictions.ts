@@ -22,7 +22,7 @@ import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { isBuiltIn } from '../../../cluster/objects/kinds/applications.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { asksForFastFailover, kubernetesLagMs } from '../../../cluster/state/applications/operated-pods.ts';
-import { isWorker } from '../../scenario/nodes.ts';
+import { isWorker } from '../../scenario/file/nodes.ts';
 
 export interface Outage {
   readonly hasQuorum: boolean;

@@ -18,7 +18,7 @@ import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod, Taint } from '../../../cluster/objects/types.ts';
-import type { ScenarioNode } from '../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
 import { volumeFilters } from './volume-filters.ts';
 

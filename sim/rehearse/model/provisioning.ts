@@ -23,12 +23,12 @@ import {
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate } from '../../../cluster/objects/kinds/workloads.ts';
-import { zoneLabel } from '../../scenario/nodes.ts';
+import { zoneLabel } from '../../scenario/file/nodes.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
 import { unstored } from './placer.ts';
 import type { Placer } from './placer.ts';
 import { canReach } from './volumes.ts';
-import { fileShares, networkDisks, zonalDisks } from '../../scenario/surroundings/storage.ts';
+import { fileShares, networkDisks, zonalDisks } from '../../scenario/file/surroundings/storage.ts';
 
 type Reach = 'its node' | 'its zone' | 'no node';
 

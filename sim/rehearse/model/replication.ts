@@ -7,7 +7,7 @@ import { volumeSize } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Failure } from '../../../sdk/rehearsal.ts';
-import { zonesOf } from '../../scenario/nodes.ts';
+import { zonesOf } from '../../scenario/file/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
 import type { Model } from './model.ts';
 import { volumesOf } from './volumes.ts';

@@ -3,7 +3,7 @@
 
 import { messageOf } from '../../../sdk/environment.ts';
 import type { BadInput } from '../../world/artefact.ts';
-import type { Scenario } from '../load.ts';
+import type { Scenario } from '../file/load.ts';
 import { withDrawnFaults } from '../runner/faults/drawn-faults.ts';
 import { failuresOf, mainFailureOf } from '../runner/judging/failures.ts';
 import type { Failure } from '../runner/judging/failures.ts';
@@ -13,7 +13,7 @@ import type { ScenarioResult } from '../runner/result.ts';
 import { hasFailed } from '../runner/run.ts';
 import { withViolation } from '../runner/saved-failure.ts';
 import { templatesFolder } from '../runner/template/commands.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import { KnownFailures } from './known-failures.ts';
 import type { Replayer, Run, ShrinkLimits, Shrunk } from './replayer.ts';
 import { decide } from './verdict.ts';

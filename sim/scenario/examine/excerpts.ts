@@ -1,7 +1,7 @@
 // Proposes short scenarios that may fail like a long run.
 
-import type { ScenarioInput, WrittenFault } from '../schema.ts';
-import { duration } from '../values.ts';
+import type { ScenarioInput, WrittenFault } from '../file/schema.ts';
+import { duration } from '../file/values.ts';
 
 /** How many of the last rounds to keep, how many later ones to leave out, and at how many different times to try. */
 const excerpts = [

@@ -3,8 +3,8 @@
 import { BadInput } from '../../world/artefact.ts';
 import { threadsFor } from '../../world/threads.ts';
 import type { Threads } from '../../world/threads.ts';
-import { loadVariant } from '../load.ts';
-import type { Scenario } from '../load.ts';
+import { loadVariant } from '../file/load.ts';
+import type { Scenario } from '../file/load.ts';
 import type { Evidence } from '../runner/explain/diagnosis.ts';
 import { withoutUnsafeBreakpoints } from '../runner/explain/holds.ts';
 import { gather, withDiagnosis, withRecording } from '../runner/explain/reruns.ts';
@@ -14,7 +14,7 @@ import { rerunOf, runLoaded, runTwiceIfFailing } from '../runner/run.ts';
 import type { RunOptions } from '../runner/run.ts';
 import { withImages } from '../runner/images/run-images.ts';
 import type { LinuxSetup } from '../runner/images/run-images.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import { shrinkScenario } from './shrink.ts';
 import type { ShrinkOptions } from './shrink.ts';
 

@@ -3,12 +3,12 @@
 
 import { BadInput } from '../../world/artefact.ts';
 import { ddmin } from '../../world/ddmin.ts';
-import { expandEach } from '../faults.ts';
-import type { FaultRule, TimedFault } from '../faults.ts';
-import { loadVariant } from '../load.ts';
+import { expandEach } from '../file/faults.ts';
+import type { FaultRule, TimedFault } from '../file/faults.ts';
+import { loadVariant } from '../file/load.ts';
 import type { ScenarioResult } from '../runner/result.ts';
-import type { ScenarioInput, WrittenFault } from '../schema.ts';
-import { oneOrList } from '../values.ts';
+import type { ScenarioInput, WrittenFault } from '../file/schema.ts';
+import { oneOrList } from '../file/values.ts';
 import { failuresOf } from '../runner/judging/failures.ts';
 import type { Failure } from '../runner/judging/failures.ts';
 import { excerptsOf } from './excerpts.ts';

@@ -3,11 +3,11 @@
 import { workerData } from 'node:worker_threads';
 import { resolveOwnImportsQuickly } from '../../world/own-imports.ts';
 import { serveJobs } from '../../world/threads.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import type { VariantSetup } from './replayer.ts';
 
 resolveOwnImportsQuickly();
-const { loadVariant } = await import('../load.ts');
+const { loadVariant } = await import('../file/load.ts');
 const { runLoaded } = await import('../runner/run.ts');
 const { withImages } = await import('../runner/images/run-images.ts');
 

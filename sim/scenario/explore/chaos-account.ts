@@ -1,7 +1,7 @@
 // Adds up what a search's long runs have done, so that its report can say how much was tested.
 
-import { chaosKinds, optionalChaosKinds } from '../chaos-kinds.ts';
-import type { OptionalChaosKind } from '../chaos-kinds.ts';
+import { chaosKinds, optionalChaosKinds } from '../file/chaos-kinds.ts';
+import type { OptionalChaosKind } from '../file/chaos-kinds.ts';
 import { scenarioLimits } from '../limits.ts';
 import type { ChaosResult, ScenarioResult } from '../runner/result.ts';
 

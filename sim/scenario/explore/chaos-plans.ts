@@ -1,13 +1,13 @@
 // What a search tries on programs: long runs, each with a new seed, whose faults are drawn as they go (see ../chaos.ts).
 
-import { usualChaosKinds } from '../chaos-kinds.ts';
-import type { ChaosKind, OptionalChaosKind } from '../chaos-kinds.ts';
+import { usualChaosKinds } from '../file/chaos-kinds.ts';
+import type { ChaosKind, OptionalChaosKind } from '../file/chaos-kinds.ts';
 import { scenarioLimits } from '../limits.ts';
-import type { Scenario } from '../load.ts';
+import type { Scenario } from '../file/load.ts';
 import { isReplyKind } from '../runner/chaos/draw.ts';
 import type { ScenarioResult } from '../runner/result.ts';
-import { outageFields } from '../schema.ts';
-import type { ScenarioInput } from '../schema.ts';
+import { outageFields } from '../file/schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import type { Move } from './plans.ts';
 
 export interface ChaosOptions {

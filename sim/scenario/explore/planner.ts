@@ -4,7 +4,7 @@
 import { createRandom } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { scenarioLimits } from '../limits.ts';
-import type { Scenario } from '../load.ts';
+import type { Scenario } from '../file/load.ts';
 import type { ScenarioResult, SuiteResult } from '../runner/result.ts';
 import { chaosMoves, isChaos } from './chaos-plans.ts';
 import type { ChaosOptions } from './chaos-plans.ts';

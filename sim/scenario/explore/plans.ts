@@ -2,11 +2,11 @@
 
 import type { ApplicationResult, ScenarioResult } from '../runner/result.ts';
 import { displayName } from '../runner/result.ts';
-import { targetNodes } from '../faults.ts';
-import type { Scenario } from '../load.ts';
-import { hostnameLabel, zoneOf } from '../nodes.ts';
-import type { ScenarioNode } from '../nodes.ts';
-import type { ScenarioInput, WrittenFault } from '../schema.ts';
+import { targetNodes } from '../file/faults.ts';
+import type { Scenario } from '../file/load.ts';
+import { hostnameLabel, zoneOf } from '../file/nodes.ts';
+import type { ScenarioNode } from '../file/nodes.ts';
+import type { ScenarioInput, WrittenFault } from '../file/schema.ts';
 import type { ChaosTitle } from './chaos-plans.ts';
 
 type WrittenStep = NonNullable<ScenarioInput['changes']>[number];

@@ -1,6 +1,6 @@
 // Sorts out what a search's runs show but is no finding, and keeps it for the report.
 
-import type { Scenario } from '../load.ts';
+import type { Scenario } from '../file/load.ts';
 import { displayName } from '../runner/result.ts';
 import type { ScenarioResult, Symptom } from '../runner/result.ts';
 import { isFault, titleOf } from './planner.ts';

@@ -2,8 +2,8 @@
 
 import type { Platform } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { optionalChaosKinds } from '../chaos-kinds.ts';
-import type { OptionalChaosKind } from '../chaos-kinds.ts';
+import { optionalChaosKinds } from '../file/chaos-kinds.ts';
+import type { OptionalChaosKind } from '../file/chaos-kinds.ts';
 import { Examination } from '../examine/examination.ts';
 import type { Found, RunSource, Verdict } from '../examine/examination.ts';
 import { Replayer } from '../examine/replayer.ts';
@@ -15,7 +15,7 @@ import type { OpenOptions, OpenScenario } from '../runner/open.ts';
 import type { PropertyTable } from '../runner/judging/properties.ts';
 import type { ScenarioResult } from '../runner/result.ts';
 import type { RunOptions } from '../runner/run.ts';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import { PlannedRuns, shrinkingShare } from './planned-runs.ts';
 import type { SearchAccount } from './planned-runs.ts';
 

@@ -1,7 +1,7 @@
 // The report of a search for crash states.
 
-import type { CrashAccount, CrashFinding } from '../explore/crashes/account.ts';
-import { coverageText } from '../explore/crashes/coverage.ts';
+import type { CrashAccount, CrashFinding } from '../explore/crash-search/account.ts';
+import { coverageText } from '../explore/crash-search/coverage.ts';
 import { lengthOfTime } from '../runner/explain/phrases.ts';
 import { plural, printable } from './table.ts';
 

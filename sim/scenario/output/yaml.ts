@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path';
 import { Document, isCollection, isSeq } from 'yaml';
-import type { ScenarioInput } from '../schema.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 
 /** For a file in `folder`, with a line for each fault. */
 export function scenarioYaml(scenario: ScenarioInput, folder: string): string {

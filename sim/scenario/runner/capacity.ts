@@ -2,9 +2,9 @@
 
 import { BadInput } from '../../world/artefact.ts';
 import { scenarioLimits } from '../limits.ts';
-import { loadScenario } from '../load.ts';
-import type { ScenarioSource } from '../load.ts';
-import { peakRate, scaleTraffic } from '../traffic.ts';
+import { loadScenario } from '../file/load.ts';
+import type { ScenarioSource } from '../file/load.ts';
+import { peakRate, scaleTraffic } from '../file/traffic.ts';
 import type { ScenarioResult } from './result.ts';
 import { runLoaded } from './run.ts';
 

@@ -2,8 +2,8 @@
 // from message text.
 
 import type { YamlPath } from '../../../cluster/objects/values/yaml.ts';
-import { idOf } from '../surroundings/objects.ts';
-import type { Identity } from '../surroundings/objects.ts';
+import { idOf } from '../file/surroundings/objects.ts';
+import type { Identity } from '../file/surroundings/objects.ts';
 
 export interface Cause {
   readonly kind: CauseKind;

@@ -2,8 +2,8 @@
 
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { PathEnd, PathState } from '../../world/pods.ts';
-import type { Degradation } from '../degradation.ts';
-import type { Blow } from '../faults.ts';
+import type { Degradation } from '../file/degradation.ts';
+import type { Blow } from '../file/faults.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { adjust, together } from './overlap.ts';
 import type { Undo } from './overlap.ts';

@@ -3,8 +3,8 @@
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { PrintedLine } from '../../world/pods.ts';
 import { scenarioLimits } from '../limits.ts';
-import type { Scenario } from '../load.ts';
-import type { Expectation } from '../schema.ts';
+import type { Scenario } from '../file/load.ts';
+import type { Expectation } from '../file/schema.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { unreadyApplications } from './applications.ts';
 import { podsNamedBy } from './pod-faults.ts';

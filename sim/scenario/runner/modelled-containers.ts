@@ -8,12 +8,12 @@ import type { ContainerLoad, SimHostOptions } from '../../world/ports/containers
 import { behaviourOf } from '../../world/ports/containers/behaviour.ts';
 import type { Behaviour } from '../../world/ports/containers/behaviour.ts';
 import { programLimits } from '../../programs/limits.ts';
-import type { ImageRule } from '../schema.ts';
+import type { ImageRule } from '../file/schema.ts';
 import type { ProbeAction } from '../../../cluster/ports/probes.ts';
-import { containersOf } from '../surroundings/objects.ts';
+import { containersOf } from '../file/surroundings/objects.ts';
 import { pressureLimits } from '../../../cluster/limits/pressure.ts';
 import { findPod } from './select.ts';
-import { patternOf } from '../image-names.ts';
+import { patternOf } from '../file/image-names.ts';
 
 export const defaultTimesMs = { pull: 0, startup: 2_000, init: 1_000, job: 30_000 } as const;
 

@@ -1,10 +1,10 @@
 // Opens what a user has named, for every command and library function that plays a scenario.
 
 import { BadInput } from '../../world/artefact.ts';
-import { loadWritten } from '../load.ts';
-import type { Overrides, Scenario, ScenarioSource } from '../load.ts';
-import { fileOrProject } from '../project-scenario.ts';
-import type { ScenarioInput } from '../schema.ts';
+import { loadWritten } from '../file/load.ts';
+import type { Overrides, Scenario, ScenarioSource } from '../file/load.ts';
+import { fileOrProject } from '../file/project-scenario.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import { dateForCertificates, dateText } from './images/date.ts';
 import { withImagesIf } from './images/run-images.ts';
 import { recordOf } from './saved-failure.ts';

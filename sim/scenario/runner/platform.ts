@@ -2,10 +2,10 @@
 
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
-import type { ClusterSpec } from '../load.ts';
-import { capacityOf, hostnameLabel, withWorkers } from '../nodes.ts';
-import type { ScenarioNode } from '../nodes.ts';
-import { workloadIdOf } from '../surroundings/dump.ts';
+import type { ClusterSpec } from '../file/load.ts';
+import { capacityOf, hostnameLabel, withWorkers } from '../file/nodes.ts';
+import type { ScenarioNode } from '../file/nodes.ts';
+import { workloadIdOf } from '../file/surroundings/dump.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects } from './select.ts';

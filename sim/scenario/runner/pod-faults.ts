@@ -3,7 +3,7 @@
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
-import { choosePods, parsePodTarget, withoutAmount } from '../pod-target.ts';
+import { choosePods, parsePodTarget, withoutAmount } from '../file/pod-target.ts';
 import { retrying } from './manifests/apply.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects } from './select.ts';

@@ -2,14 +2,14 @@
 
 import type { Recording } from '../../page/data.ts';
 import type { AssertionKind } from '../../world/antithesis/messages.ts';
-import type { PassedPoint } from '../aim.ts';
-import type { ChaosKind } from '../chaos-kinds.ts';
-import type { CheckName } from '../checks.ts';
-import type { FaultResult } from '../faults.ts';
-import type { OutputLine } from '../lines.ts';
-import type { WrittenFault } from '../schema.ts';
+import type { PassedPoint } from '../file/aim.ts';
+import type { ChaosKind } from '../file/chaos-kinds.ts';
+import type { CheckName } from '../file/checks.ts';
+import type { FaultResult } from '../file/faults.ts';
+import type { OutputLine } from '../file/lines.ts';
+import type { WrittenFault } from '../file/schema.ts';
 import type { Interval, Sample } from '../../../sdk/rehearsal.ts';
-import type { NotChecked } from '../surroundings/caveats.ts';
+import type { NotChecked } from '../file/surroundings/caveats.ts';
 import type { Cause } from './cause.ts';
 
 export interface ScenarioResult {

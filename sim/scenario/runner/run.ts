@@ -5,9 +5,9 @@ import { list } from '../../../cluster/state/query.ts';
 import { PollingLoops } from '../../programs/kernel/polling.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { withDrawnFaults } from './faults/drawn-faults.ts';
-import type { OutputLine } from '../lines.ts';
-import { loadOutputChecks, loadVariant } from '../load.ts';
-import type { Overrides, Scenario, ScenarioSource } from '../load.ts';
+import type { OutputLine } from '../file/lines.ts';
+import { loadOutputChecks, loadVariant } from '../file/load.ts';
+import type { Overrides, Scenario, ScenarioSource } from '../file/load.ts';
 import { guardInspect } from './simulated/actors.ts';
 import type { Inspect } from './simulated/actors.ts';
 import { ChaosPlayer } from './chaos/chaos.ts';
@@ -36,7 +36,7 @@ import { requireFlagIfNeeded, sameImageWarnings, withImages } from './images/run
 import { replayWarnings } from './saved-failure.ts';
 import { startTraffic } from './traffic/measure.ts';
 import { createWorkloadPlayer } from './workload/player.ts';
-import { patternOf } from '../image-names.ts';
+import { patternOf } from '../file/image-names.ts';
 
 // Released programs import it from here.
 export { setupWarnings } from './play.ts';
@@ -129,7 +129,7 @@ async function attempt(scenario: Scenario, options: PlayOptions, pollingLoops: P
   }
   requireFlagIfNeeded(scenario);
   if (scenario.hasNoCluster || scenario.crashStates?.state)
-    return (await import('./crashes/replay.ts')).replayCrashState(scenario, options);
+    return (await import('./crash-trial/replay.ts')).replayCrashState(scenario, options);
   const outputChecks = await loadOutputChecks(scenario);
   const lastLines = new LastLines();
   let stopProgress = (): void => {};

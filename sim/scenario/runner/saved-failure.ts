@@ -1,9 +1,9 @@
 // What a saved failure records besides its scenario, and what a replay says if that no longer fits.
 
 import { thisRelease } from '../../../cluster/release.ts';
-import { hasJavaScript } from '../load.ts';
-import type { Scenario } from '../load.ts';
-import type { ScenarioInput } from '../schema.ts';
+import { hasJavaScript } from '../file/load.ts';
+import type { Scenario } from '../file/load.ts';
+import type { ScenarioInput } from '../file/schema.ts';
 import { failuresOf, mainFailureOf } from './judging/failures.ts';
 import type { ScenarioResult } from './result.ts';
 

@@ -3,11 +3,11 @@
 import { workerData } from 'node:worker_threads';
 import { resolveOwnImportsQuickly } from '../../world/own-imports.ts';
 import { serveJobs } from '../../world/threads.ts';
-import type { Scenario } from '../load.ts';
+import type { Scenario } from '../file/load.ts';
 import type { SeedJob } from './seeds.ts';
 
 resolveOwnImportsQuickly();
-const { loadWritten } = await import('../load.ts');
+const { loadWritten } = await import('../file/load.ts');
 const { runTwiceIfFailing } = await import('./run.ts');
 const { withImages } = await import('./images/run-images.ts');
 

@@ -1,7 +1,7 @@
 // Runs a scenario for a range of seeds, on several threads.
 
 import { threadsFor } from '../../world/threads.ts';
-import { canBeReadAgain } from '../project-scenario.ts';
+import { canBeReadAgain } from '../file/project-scenario.ts';
 import type { OpenScenario } from './open.ts';
 import type { ScenarioResult } from './result.ts';
 import type { LinuxSetup } from './images/run-images.ts';

@@ -14,8 +14,8 @@ import type { Workload } from './applications.ts';
 import { retrying } from './manifests/apply.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { autoscalersOf } from './symptoms/requirements.ts';
-import { reservedLabels, withWorkers } from '../nodes.ts';
-import type { ScenarioNode } from '../nodes.ts';
+import { reservedLabels, withWorkers } from '../file/nodes.ts';
+import type { ScenarioNode } from '../file/nodes.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { machinesOf } from './platform.ts';
 

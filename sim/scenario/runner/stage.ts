@@ -1,7 +1,7 @@
 // What a timeline and the players of its `chaos` and its `workload` know of each other.
 
 import type { HeldThread } from '../../programs/kernel/holds.ts';
-import type { FaultResult, TimedFault } from '../faults.ts';
+import type { FaultResult, TimedFault } from '../file/faults.ts';
 import type { Aiming } from './faults/aiming.ts';
 import type { Moments } from './faults/moments.ts';
 import type { OutputRecord } from './judging/output.ts';

@@ -1,12 +1,12 @@
 // Plays a scenario's faults and changes, from now until its duration is over.
 
 import { stopFaultsVariable } from '../../world/antithesis/environment.ts';
-import { drawForStep, expandEach, isProgramAction } from '../faults.ts';
-import type { Blow, TimedFault } from '../faults.ts';
-import type { Scenario } from '../load.ts';
-import { isPodTarget, withoutAmount } from '../pod-target.ts';
-import { describeStep } from '../steps.ts';
-import type { Step } from '../steps.ts';
+import { drawForStep, expandEach, isProgramAction } from '../file/faults.ts';
+import type { Blow, TimedFault } from '../file/faults.ts';
+import type { Scenario } from '../file/load.ts';
+import { isPodTarget, withoutAmount } from '../file/pod-target.ts';
+import { describeStep } from '../file/steps.ts';
+import type { Step } from '../file/steps.ts';
 import { createAiming } from './faults/aiming.ts';
 import type { Hit } from './faults/aiming.ts';
 import type { AnyCluster } from './any-cluster.ts';

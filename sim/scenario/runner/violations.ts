@@ -1,7 +1,7 @@
 // Notices the first violation while the run is still going on, for `untilViolation`.
 
-import { lineMatcher } from '../lines.ts';
-import type { Scenario } from '../load.ts';
+import { lineMatcher } from '../file/lines.ts';
+import type { Scenario } from '../file/load.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import type { CheckRecord } from './checks/record.ts';
 import type { OutputRecord } from './judging/output.ts';

@@ -5,7 +5,7 @@ import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { Json } from '../../../cluster/objects/values/json.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import type { Wait, WaitGoal } from '../wait.ts';
+import type { Wait, WaitGoal } from '../file/wait.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { selectObjects, unknownKind } from './select.ts';
 

@@ -1,7 +1,7 @@
 // Judges the operations on one register with the check of linearizability, and tells of those around a violation.
 
 import type { Timed } from '../../world/check/api/linearizability.ts';
-import { checkLinearizable } from '../linearizability.ts';
+import { checkLinearizable } from '../file/linearizability.ts';
 import { fromServer } from './history.ts';
 import type { Anomaly, Exchange } from './history.ts';
 

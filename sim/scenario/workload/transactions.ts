@@ -7,7 +7,7 @@
 
 import { shortestCycle } from './cycles.ts';
 import type { Dependency } from './cycles.ts';
-import type { IsolationLevel } from './schema.ts';
+import type { IsolationLevel } from '../file/workload-schema.ts';
 
 export interface Transaction {
   /** Such as T12. */

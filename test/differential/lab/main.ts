@@ -7,7 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectLibrary } from '../../../runtime/client/connect.ts';
-import { expandNodes, nodeGroup, zoneLabel } from '../../../sim/scenario/nodes.ts';
+import { expandNodes, nodeGroup, zoneLabel } from '../../../sim/scenario/file/nodes.ts';
 import { play } from '../../sim/lab-study.ts';
 import { connect } from '../client.ts';
 import { startKubelets } from '../rehearse/kubelets.ts';

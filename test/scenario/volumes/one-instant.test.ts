@@ -11,7 +11,7 @@ import { boundVolumeOf } from '../../../cluster/state/backups/volume-tasks.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { saveContents } from '../../../runtime/admin/backup/contents.ts';
 import { gapLines } from '../../../runtime/admin/backup/gaps.ts';
-import { describePoint } from '../../../runtime/cli/backup/point-restore.ts';
+import { describePoint } from '../../../runtime/admin/backup/point-restore.ts';
 import { computer } from '../../../runtime/client/computer.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { createSimVolumeTasks } from '../../../sim/world/ports/volume-tasks.ts';

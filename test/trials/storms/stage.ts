@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../cluster/assert.ts';
-import { removePods } from '../../../runtime/admin/remove-pods.ts';
+import { removePods } from '../../../runtime/admin/machine/remove-pods.ts';
 import { removePodVolumes } from '../../../runtime/storage/volumes.ts';
 import { connectClient } from '../../e2e/client.ts';
 import { until } from '../../e2e/cluster.ts';

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Readable } from 'node:stream';
 import type { VolumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
-import { removePods } from '../../../runtime/admin/remove-pods.ts';
+import { removePods } from '../../../runtime/admin/machine/remove-pods.ts';
 import { engineProblem } from '../../../runtime/storage/replicated/tools.ts';
 import { until } from '../../e2e/cluster.ts';
 import type { Output } from '../../e2e/cluster.ts';

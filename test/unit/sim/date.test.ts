@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newAuthority } from '../../../cluster/api/certificates/selfsigned.ts';
-import { loadScenario } from '../../../sim/scenario/load.ts';
+import { loadScenario } from '../../../sim/scenario/file/load.ts';
 import { dateForCertificates } from '../../../sim/scenario/runner/images/date.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'shoal-dates-'));

@@ -3,11 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../cluster/random.ts';
-import { aimedAt, expandFaults, faultRule, targetError } from '../../../sim/scenario/faults.ts';
-import { check, locator } from '../../../sim/scenario/file.ts';
-import { expandNodes, nodeGroup } from '../../../sim/scenario/nodes.ts';
-import { choosePods } from '../../../sim/scenario/pod-target.ts';
-import { durationRange } from '../../../sim/scenario/values.ts';
+import { aimedAt, expandFaults, faultRule, targetError } from '../../../sim/scenario/file/faults.ts';
+import { check, locator } from '../../../sim/scenario/file/read.ts';
+import { expandNodes, nodeGroup } from '../../../sim/scenario/file/nodes.ts';
+import { choosePods } from '../../../sim/scenario/file/pod-target.ts';
+import { durationRange } from '../../../sim/scenario/file/values.ts';
 
 const parse = (schema, value) =>
   check(

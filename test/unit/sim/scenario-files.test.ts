@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { asWritten, loadScenario } from '../../../sim/scenario/load.ts';
+import { asWritten, loadScenario } from '../../../sim/scenario/file/load.ts';
 
 /** Loads the scenario from its file, and as a search does. */
 async function load(scenario, files = {}) {

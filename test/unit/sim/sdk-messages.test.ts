@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../cluster/random.ts';
-import { checkLinearizable } from '../../../sim/scenario/linearizability.ts';
+import { checkLinearizable } from '../../../sim/scenario/file/linearizability.ts';
 import { recordAssertions } from '../../../sim/scenario/runner/judging/assertions.ts';
 import { PropertyTally } from '../../../sim/scenario/runner/judging/properties.ts';
 import { createSdkReader, sdkLineBytesMax } from '../../../sim/world/antithesis/reader.ts';

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { notesIn } from '../../../sim/scenario/compose.ts';
+import { notesIn } from '../../../sim/scenario/file/compose.ts';
 import { tableOfSavedRuns } from '../../../sim/scenario/output/exploration.ts';
 import { outputSection } from '../../../sim/scenario/output/pod-output.ts';
 

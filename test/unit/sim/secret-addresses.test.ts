@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../cluster/random.ts';
-import { serviceAddressIn } from '../../../sim/scenario/secret-addresses.ts';
+import { serviceAddressIn } from '../../../sim/scenario/file/secret-addresses.ts';
 
 test('a URL or a host variable gives its address, and any other value gives nothing', () => {
   const cases = [

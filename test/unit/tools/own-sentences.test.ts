@@ -17,7 +17,7 @@ const adapters = [
   'sim/scenario/runner/manifests/apply.ts',
   'sim/scenario/runner/manifests/obstacles.ts',
   'sim/scenario/runner/platform.ts',
-  'sim/scenario/surroundings/validate.ts',
+  'sim/scenario/file/surroundings/validate.ts',
   // These read what the engines, restic, ssh, commander and other programs print. Shoal happens to use the same words.
   'actors/agents/pod/launch-machine.ts',
   'actors/member/status/applications/load-failure.ts',
@@ -34,7 +34,7 @@ const adapters = [
   'runtime/replication/libp2p/clocks.ts',
   'runtime/storage/',
   'sim/programs/images/sources.ts',
-  'sim/scenario/runner/crashes/complaints.ts',
+  'sim/scenario/runner/crash-trial/complaints.ts',
   // These look for values, such as the names of key usages, and not in messages.
   'sim/programs/bindings/self-test.ts',
   'cluster/api/certificates/leaf.ts',

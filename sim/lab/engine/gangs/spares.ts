@@ -4,7 +4,7 @@
 import { policyPlugin } from '../../../../actors/leader/scheduler/profile.ts';
 import { tally } from '../../../../actors/leader/scheduler/tally.ts';
 import type { NodeView } from '../../../../actors/leader/scheduler/view.ts';
-import { zoneLabel } from '../../../scenario/nodes.ts';
+import { zoneLabel } from '../../../scenario/file/nodes.ts';
 import { rackLabel } from '../../model/types.ts';
 import type { Replica } from '../../model/types.ts';
 import type { LabCluster } from '../cluster.ts';

@@ -7,7 +7,7 @@ import { createFlapTracker } from '../../../../actors/member/replication/flaps.t
 import { peerId } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { failoverLimits } from '../../../../cluster/limits/failover.ts';
-import { membersOf } from '../../../scenario/nodes.ts';
+import { membersOf } from '../../../scenario/file/nodes.ts';
 import type { Drain, Outage } from '../../model/types.ts';
 import type { LabCluster } from '../cluster.ts';
 import type { Clock } from './clock.ts';

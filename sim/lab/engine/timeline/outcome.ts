@@ -1,6 +1,6 @@
 // Computes a finished run's metrics, and its detail rows for services, tasks and outages.
 
-import { zoneLabel } from '../../../scenario/nodes.ts';
+import { zoneLabel } from '../../../scenario/file/nodes.ts';
 import type { Measurement } from '../../model/metrics.ts';
 import { rackLabel } from '../../model/types.ts';
 import type { Outage } from '../../model/types.ts';

@@ -8,7 +8,7 @@ import { domainLabels } from '../../../../cluster/log/domains.ts';
 import type { Domains } from '../../../../cluster/log/domains.ts';
 import { nextChange, quorum } from '../../../../cluster/log/voters.ts';
 import type { LogMember } from '../../../../cluster/protocol/log.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 
 /** The most membership changes in a row: enough to replace every voter twice, each by a promotion and a demotion. */
 const changesMax = 4 * limits.votersMax;

@@ -2,7 +2,7 @@
 
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { Timings } from '../../../../cluster/state/nodes/timings.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import type { TaskPolicy } from '../../../world/policy/lab-policy.ts';
 import type { RowsMax } from '../../model/details.ts';
 import type { ExperimentSpec } from '../../model/schema.ts';

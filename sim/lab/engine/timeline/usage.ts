@@ -3,7 +3,7 @@
 
 import { present } from '../../../../cluster/assert.ts';
 import { tally } from '../../../../actors/leader/scheduler/tally.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import type { Measurement } from '../../model/metrics.ts';
 import type { Template } from '../../model/types.ts';
 import { amountIn, indexAt, requested, steady, usedResources } from '../../model/use.ts';

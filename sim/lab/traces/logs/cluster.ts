@@ -1,8 +1,8 @@
 // Infers a cluster from the jobs that ran on it. What they never used at once stays unseen.
 
 import { gpuResource } from '../../../../actors/leader/scheduler/policies.ts';
-import { capacityOf, hostnameLabel } from '../../../scenario/nodes.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import { capacityOf, hostnameLabel } from '../../../scenario/file/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import { plural } from '../../../scenario/output/table.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { greatest } from './job-log.ts';

@@ -2,7 +2,7 @@
 
 import { parseRows } from '../../../scenario/csv/read.ts';
 import type { Row } from '../../../scenario/csv/read.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import type { SacctmgrSource } from '../../model/csv-source.ts';
 import type { Drain } from '../../model/types.ts';
 import { Remarks } from '../remarks.ts';

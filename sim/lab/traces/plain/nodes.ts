@@ -1,8 +1,8 @@
 // Reads a study's nodes from a CSV file with one row per node.
 
 import { gpuResource } from '../../../../actors/leader/scheduler/policies.ts';
-import { capacityOf, hostnameLabel } from '../../../scenario/nodes.ts';
-import type { ScenarioNode } from '../../../scenario/nodes.ts';
+import { capacityOf, hostnameLabel } from '../../../scenario/file/nodes.ts';
+import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import { labLimits } from '../../model/limits.ts';
 import { nodeColumns } from '../../model/csv-source.ts';
 import type { Source } from '../../model/csv-source.ts';

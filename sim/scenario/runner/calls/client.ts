@@ -1,10 +1,10 @@
 // One user of the application, who makes one call at a time. It keeps the cookies that it gets, the variables that its
 // calls pick, and a connection in each module.
 
-import type { Call } from '../../calls/call.ts';
-import { fill } from '../../calls/placeholders.ts';
-import type { Variables } from '../../calls/placeholders.ts';
-import { select } from '../../calls/selectors.ts';
+import type { Call } from '../../file/calls/call.ts';
+import { fill } from '../../file/calls/placeholders.ts';
+import type { Variables } from '../../file/calls/placeholders.ts';
+import { select } from '../../file/calls/selectors.ts';
 import { runCommand } from './command.ts';
 import type { Modules } from './modules.ts';
 import { failed } from './reach.ts';

@@ -1,9 +1,9 @@
 // Runs one command in a service's container, and collects what it prints.
 
 import { stripVTControlCharacters } from 'node:util';
-import type { CommandTarget } from '../../calls/call.ts';
-import { fill, shellCommand } from '../../calls/placeholders.ts';
-import type { Variables } from '../../calls/placeholders.ts';
+import type { CommandTarget } from '../../file/calls/call.ts';
+import { fill, shellCommand } from '../../file/calls/placeholders.ts';
+import type { Variables } from '../../file/calls/placeholders.ts';
 import { answerWithin, failed } from './reach.ts';
 import type { Answer, Failure, Reach } from './reach.ts';
 

@@ -4,8 +4,8 @@
 import { basename, extname } from 'node:path';
 import type { Socket } from '../../../programs/kernel/socket.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { FunctionTarget } from '../../calls/call.ts';
-import type { Variables } from '../../calls/placeholders.ts';
+import type { FunctionTarget } from '../../file/calls/call.ts';
+import type { Variables } from '../../file/calls/placeholders.ts';
 import type { ModuleReply, ModuleRequest } from './module-protocol.ts';
 import { answerWithin, failed } from './reach.ts';
 import type { Answer, Reach } from './reach.ts';

@@ -3,9 +3,9 @@
 import { unescape } from 'node:querystring';
 import { unzipSync } from 'node:zlib';
 import { parseRequest } from '../../../programs/kernel/http.ts';
-import type { RequestTarget } from '../../calls/call.ts';
-import { escapeForJson, escapeForUrl, escapeForXml, fill, fillJson, jsonIn } from '../../calls/placeholders.ts';
-import type { Variables } from '../../calls/placeholders.ts';
+import type { RequestTarget } from '../../file/calls/call.ts';
+import { escapeForJson, escapeForUrl, escapeForXml, fill, fillJson, jsonIn } from '../../file/calls/placeholders.ts';
+import type { Variables } from '../../file/calls/placeholders.ts';
 import { answerWithin, failed } from './reach.ts';
 import type { Answer, Failure, Reach } from './reach.ts';
 

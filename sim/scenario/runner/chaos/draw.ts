@@ -2,9 +2,9 @@
 
 import { oneOf } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
-import type { ChaosKind } from '../../chaos-kinds.ts';
-import type { WrittenFault } from '../../schema.ts';
-import { oneOrList } from '../../values.ts';
+import type { ChaosKind } from '../../file/chaos-kinds.ts';
+import type { WrittenFault } from '../../file/schema.ts';
+import { oneOrList } from '../../file/values.ts';
 import type { Target, Targets } from './targets.ts';
 
 export interface DrawnFault {

@@ -2,9 +2,9 @@
 
 import type { HeldThread } from '../../../programs/kernel/holds.ts';
 import type { SimTask } from '../../../world/ports/heap.ts';
-import type { Aim } from '../../aim.ts';
-import { faultRule } from '../../faults.ts';
-import type { WrittenFault } from '../../schema.ts';
+import type { Aim } from '../../file/aim.ts';
+import { faultRule } from '../../file/faults.ts';
+import type { WrittenFault } from '../../file/schema.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import { momentMatcher } from '../faults/moments.ts';
 import type { Moment } from '../faults/moments.ts';

@@ -3,8 +3,8 @@
 import type { Random } from '../../../../cluster/random.ts';
 import type { Activity } from '../../../programs/kernel/activity.ts';
 import { drawSteps } from '../../../programs/kernel/holds.ts';
-import type { Aim } from '../../aim.ts';
-import type { ChaosKind } from '../../chaos-kinds.ts';
+import type { Aim } from '../../file/aim.ts';
+import type { ChaosKind } from '../../file/chaos-kinds.ts';
 import { suits } from '../faults/aiming.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import { aimAtStep, stepOf } from '../faults/moments.ts';

@@ -7,8 +7,8 @@ import { networkOwnerAnnotation } from '../../../../cluster/objects/records/proj
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { RunningContainer } from '../../../programs/kernel/kernel.ts';
-import { isPodTarget } from '../../pod-target.ts';
-import { serviceLabel } from '../../template-replicas.ts';
+import { isPodTarget } from '../../file/pod-target.ts';
+import { serviceLabel } from '../../file/template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { podsNamedBy } from '../pod-faults.ts';
 import { findPod } from '../select.ts';

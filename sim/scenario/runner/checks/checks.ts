@@ -6,7 +6,7 @@ import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import { scenarioLimits } from '../../limits.ts';
-import type { Scenario } from '../../load.ts';
+import type { Scenario } from '../../file/load.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { neverRests } from '../simulated/rest.ts';
 import type { Rest } from '../simulated/rest.ts';

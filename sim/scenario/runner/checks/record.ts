@@ -2,10 +2,10 @@
 
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { workloadOf } from '../../../../cluster/state/applications/applications.ts';
-import { checkNames } from '../../checks.ts';
-import type { CheckName } from '../../checks.ts';
-import type { Scenario } from '../../load.ts';
-import { serviceLabel } from '../../template-replicas.ts';
+import { checkNames } from '../../file/checks.ts';
+import type { CheckName } from '../../file/checks.ts';
+import type { Scenario } from '../../file/load.ts';
+import { serviceLabel } from '../../file/template-replicas.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { displayName, toExactSeconds, toSeconds } from '../result.ts';
 import type { CheckResult, ExpectationResult } from '../result.ts';

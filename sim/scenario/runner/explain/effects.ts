@@ -1,6 +1,6 @@
 // Says what each fault did to the programs.
 
-import { isPodTarget } from '../../pod-target.ts';
+import { isPodTarget } from '../../file/pod-target.ts';
 import type { FaultEffect, FaultResult, ScenarioResult } from '../result.ts';
 import { toExactSeconds } from '../result.ts';
 import type { Incident, Incidents, TimedLoss } from './incidents.ts';

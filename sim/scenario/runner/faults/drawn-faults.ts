@@ -1,7 +1,7 @@
 // Turns a run with `chaos` into an ordinary scenario.
 
-import { canAim, faultRule } from '../../faults.ts';
-import type { ScenarioInput, WrittenFault } from '../../schema.ts';
+import { canAim, faultRule } from '../../file/faults.ts';
+import type { ScenarioInput, WrittenFault } from '../../file/schema.ts';
 import type { ScenarioResult } from '../result.ts';
 
 /** The scenario with its drawn faults written out. It runs the same, event for event. */

@@ -1,8 +1,8 @@
 // Begins a scenario's faults of nodes, and announces when each begins and ends.
 
-import { describeDegradation } from '../../degradation.ts';
-import type { Degradation } from '../../degradation.ts';
-import { describeReach } from '../../faults.ts';
+import { describeDegradation } from '../../file/degradation.ts';
+import type { Degradation } from '../../file/degradation.ts';
+import { describeReach } from '../../file/faults.ts';
 import type { AnyCluster, Cut, NodeAction } from '../any-cluster.ts';
 import { drain } from './drain.ts';
 import { adjust, together } from '../overlap.ts';

@@ -4,8 +4,8 @@
 import { RE2JS } from 're2js';
 import type { PodIdentity } from '../../../../cluster/ports.ts';
 import type { Activity } from '../../../programs/kernel/activity.ts';
-import { isAtReply } from '../../aim.ts';
-import type { Aim } from '../../aim.ts';
+import { isAtReply } from '../../file/aim.ts';
+import type { Aim } from '../../file/aim.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { watchReplies } from './replies.ts';
 

@@ -9,7 +9,7 @@ import { drawSteps } from '../../../programs/kernel/holds.ts';
 import type { HeldThread } from '../../../programs/kernel/holds.ts';
 import type { Inode, Volume } from '../../../programs/kernel/volume.ts';
 import { programLimits } from '../../../programs/limits.ts';
-import type { Blow, FaultAction, FaultPlace, FaultResult } from '../../faults.ts';
+import type { Blow, FaultAction, FaultPlace, FaultResult } from '../../file/faults.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { findPods } from '../pod-faults.ts';
 import { toSeconds } from '../result.ts';

@@ -3,10 +3,10 @@
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { StopKind } from '../../../programs/kernel/restartable.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import { describeDegradation } from '../../degradation.ts';
-import { describeReach, needsPrograms, targetNodes } from '../../faults.ts';
-import type { Blow } from '../../faults.ts';
-import { isPodTarget, isSinglePod } from '../../pod-target.ts';
+import { describeDegradation } from '../../file/degradation.ts';
+import { describeReach, needsPrograms, targetNodes } from '../../file/faults.ts';
+import type { Blow } from '../../file/faults.ts';
+import { isPodTarget, isSinglePod } from '../../file/pod-target.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { degradeDisks, degradeNetwork, degradePrograms, followPods, isolatePods, pausePod } from '../hinder-pods.ts';
 import type { Reach } from '../hinder-pods.ts';

@@ -5,8 +5,8 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
 import { worldEpochMs } from '../../../world/ports/clock.ts';
-import type { Scenario } from '../../load.ts';
-import { templateOf } from '../../surroundings/objects.ts';
+import type { Scenario } from '../../file/load.ts';
+import { templateOf } from '../../file/surroundings/objects.ts';
 import { allManifests } from './used-images.ts';
 
 interface Validity {

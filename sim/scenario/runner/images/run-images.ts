@@ -8,10 +8,10 @@ import { ownArchitecture } from '../../../programs/images/architecture.ts';
 import type { LinuxImage } from '../../../programs/images/image.ts';
 import type { LinuxSetup } from '../../../programs/linux/container.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { Scenario } from '../../load.ts';
-import type { ImageRule } from '../../schema.ts';
+import type { Scenario } from '../../file/load.ts';
+import type { ImageRule } from '../../file/schema.ts';
 import { usedImages, withSeeds } from './used-images.ts';
-import { patternOf, sourceRuleOf } from '../../image-names.ts';
+import { patternOf, sourceRuleOf } from '../../file/image-names.ts';
 
 export type { LinuxSetup };
 

@@ -1,9 +1,9 @@
 // The images that a scenario's pods use, for the worlds in which they really run.
 
-import type { Scenario } from '../../load.ts';
-import type { Manifest } from '../../manifests.ts';
-import { templateOf } from '../../surroundings/objects.ts';
-import { imagesIn, sourceRuleOf } from '../../image-names.ts';
+import type { Scenario } from '../../file/load.ts';
+import type { Manifest } from '../../file/manifests.ts';
+import { templateOf } from '../../file/surroundings/objects.ts';
+import { imagesIn, sourceRuleOf } from '../../file/image-names.ts';
 
 /**
  * The images of a scenario's pods, and those that a rule names with a tag, such as the images that an operator will

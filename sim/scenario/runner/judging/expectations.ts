@@ -3,8 +3,8 @@
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { messageOf } from '../../../../sdk/environment.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { Locate } from '../../file.ts';
-import type { Expectation } from '../../schema.ts';
+import type { Locate } from '../../file/read.ts';
+import type { Expectation } from '../../file/schema.ts';
 import { isNamed } from '../applications.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import type { Measures } from './measure.ts';

@@ -1,10 +1,10 @@
 // Judges what the pods of a run have printed. Nothing here depends on the simulated world.
 
-import { checkLinearizable } from '../../linearizability.ts';
+import { checkLinearizable } from '../../file/linearizability.ts';
 import { messageOf } from '../../../../sdk/environment.ts';
-import { describePattern, lineMatcher, podMatcher } from '../../lines.ts';
-import type { LabelledLine, LinePattern, Printer } from '../../lines.ts';
-import type { NamedOutputCheck, OutputCheck } from '../../output-check.ts';
+import { describePattern, lineMatcher, podMatcher } from '../../file/lines.ts';
+import type { LabelledLine, LinePattern, Printer } from '../../file/lines.ts';
+import type { NamedOutputCheck, OutputCheck } from '../../file/output-check.ts';
 import { displayName } from '../result.ts';
 import type { AssertionResult, ExpectationResult } from '../result.ts';
 

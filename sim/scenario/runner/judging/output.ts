@@ -4,7 +4,7 @@ import type { ContainerFact, PodIdentity } from '../../../../cluster/ports.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { scenarioLimits } from '../../limits.ts';
 import type { RunOutput } from './line-checks.ts';
-import type { LabelledLine, OutputLine, Printer } from '../../lines.ts';
+import type { LabelledLine, OutputLine, Printer } from '../../file/lines.ts';
 import { measuredWorkloadOf } from '../applications.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';

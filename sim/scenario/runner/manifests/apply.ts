@@ -7,8 +7,8 @@ import { get } from '../../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../../sdk/client.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { Manifest } from '../../manifests.ts';
-import { checkSize } from '../../size.ts';
+import type { Manifest } from '../../file/manifests.ts';
+import { checkSize } from '../../file/size.ts';
 import { isWorkload } from '../applications.ts';
 import { causeAt } from '../cause.ts';
 import type { Cause, CauseKind } from '../cause.ts';
@@ -16,9 +16,9 @@ import type { AnyCluster } from '../any-cluster.ts';
 import { blamesDuplicateKey, webhookCause } from './obstacles.ts';
 import { selectObjects } from '../select.ts';
 import { isOrdered, startInOrder } from './start-order.ts';
-import { namespaceOf } from '../../surroundings/objects.ts';
+import { namespaceOf } from '../../file/surroundings/objects.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { fieldAtFault } from '../../surroundings/validate.ts';
+import { fieldAtFault } from '../../file/surroundings/validate.ts';
 
 /** These would make the API call programs that don't really run. */
 const callsOut = new Set(['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration', 'APIService']);

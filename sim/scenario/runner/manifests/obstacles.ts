@@ -3,7 +3,7 @@
 
 import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
-import { idOf, isWebhookConfiguration, namespaceOf, podSpecPathOf } from '../../surroundings/objects.ts';
+import { idOf, isWebhookConfiguration, namespaceOf, podSpecPathOf } from '../../file/surroundings/objects.ts';
 import { missingPod, missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import { causeAt, stepsOf } from '../cause.ts';

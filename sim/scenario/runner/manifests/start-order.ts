@@ -9,9 +9,9 @@ import {
 } from '../../../../cluster/objects/records/projects/start-order.ts';
 import { isCalm } from '../../../programs/protocol/outcomes.ts';
 import { BadInput, BadInputAtSeed } from '../../../world/artefact.ts';
-import type { ClusterSpec } from '../../load.ts';
-import type { Manifest } from '../../manifests.ts';
-import { idOf, namespaceOf } from '../../surroundings/objects.ts';
+import type { ClusterSpec } from '../../file/load.ts';
+import type { Manifest } from '../../file/manifests.ts';
+import { idOf, namespaceOf } from '../../file/surroundings/objects.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { missingReason, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';

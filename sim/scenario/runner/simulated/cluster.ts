@@ -17,8 +17,8 @@ import { loadPolicy } from '../../../world/policy/load.ts';
 import { worldEpochMs } from '../../../world/ports/clock.ts';
 import { quietPlan } from '../../../world/quiet-plan.ts';
 import { scenarioLimits } from '../../limits.ts';
-import { hasJavaScript } from '../../load.ts';
-import type { ClusterSpec } from '../../load.ts';
+import { hasJavaScript } from '../../file/load.ts';
+import type { ClusterSpec } from '../../file/load.ts';
 import type { Machine, NodeSetup } from '../../../world/machine.ts';
 import { createWorld } from '../../../world/world.ts';
 import type { World } from '../../../world/world.ts';
@@ -36,7 +36,7 @@ import type { Loop, PaceFunction } from '../loop.ts';
 import { createPrograms } from '../modelled-containers.ts';
 import type { Programs } from '../modelled-containers.ts';
 import { createTransport } from './transport.ts';
-import { isWorker, membersOf, reservedLabels } from '../../nodes.ts';
+import { isWorker, membersOf, reservedLabels } from '../../file/nodes.ts';
 import { createSimCsi } from '../../../world/ports/csi.ts';
 import { controlPlane, machinesOf, placingAsGiven } from '../platform.ts';
 import { provideStorage } from './storage-driver.ts';
@@ -44,7 +44,7 @@ import { createWaits } from './waits.ts';
 import { answerWebhook } from './webhook-server.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { findPod } from '../select.ts';
-import { dockersFirstRestartMs, nodeAddressOf } from '../../template-layout.ts';
+import { dockersFirstRestartMs, nodeAddressOf } from '../../file/template-layout.ts';
 import {
   fixedAddressAnnotation,
   networkOwnerAnnotation,

@@ -6,7 +6,7 @@ import { ApiError } from '../../../../sdk/client.ts';
 import { messageOf } from '../../../../sdk/environment.ts';
 import type { HttpRequest, HttpResponse } from '../../../../sdk/environment.ts';
 import { scenarioLimits } from '../../limits.ts';
-import type { HostedController } from '../../load.ts';
+import type { HostedController } from '../../file/load.ts';
 import type { Cluster } from './cluster.ts';
 import type { ControllerResult, ExpectationResult } from '../result.ts';
 import { selectObjects, unknownKind } from '../select.ts';

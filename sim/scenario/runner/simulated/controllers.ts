@@ -5,7 +5,7 @@ import { messageOf } from '../../../../sdk/environment.ts';
 import type { Environment, Transport } from '../../../../sdk/environment.ts';
 import { startController } from '../../../../sdk/start.ts';
 import type { RunningController } from '../../../../sdk/start.ts';
-import type { HostedController } from '../../load.ts';
+import type { HostedController } from '../../file/load.ts';
 import type { Cluster } from './cluster.ts';
 import { ConnectionError, watchController } from './controller-health.ts';
 import type { ControllerVerdict } from './controller-health.ts';

@@ -5,7 +5,7 @@ import type { Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { Fault, LinkName } from '../../../world/faults/plan.ts';
 import { begin } from '../../../world/injection/inject.ts';
-import type { Degradation } from '../../degradation.ts';
+import type { Degradation } from '../../file/degradation.ts';
 import type { Cluster } from './cluster.ts';
 import { degradeDisks, degradePrograms, followPods } from '../hinder-pods.ts';
 

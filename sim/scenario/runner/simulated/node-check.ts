@@ -5,7 +5,7 @@ import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../../../sdk/environment.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import { loadScenario } from '../../load.ts';
+import { loadScenario } from '../../file/load.ts';
 import { withCluster } from './cluster.ts';
 
 const testedMajor = 26;

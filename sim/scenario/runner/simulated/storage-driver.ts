@@ -13,8 +13,8 @@ import type { PersistentVolumeClaim, StorageClass } from '../../../../cluster/ob
 import { get } from '../../../../cluster/state/query.ts';
 import { nullIfMissing } from '../../../../sdk/client.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
-import { hostnameLabel, zoneLabel, zonesOf } from '../../nodes.ts';
-import { builtInClasses, diskDriver, reachOf, shareDriver, zonalDisks } from '../../surroundings/storage.ts';
+import { hostnameLabel, zoneLabel, zonesOf } from '../../file/nodes.ts';
+import { builtInClasses, diskDriver, reachOf, shareDriver, zonalDisks } from '../../file/surroundings/storage.ts';
 import { retrying } from '../manifests/apply.ts';
 import { causeAt } from '../cause.ts';
 import type { Cluster } from './cluster.ts';

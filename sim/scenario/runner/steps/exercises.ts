@@ -6,8 +6,8 @@ import { controllerOf, resources } from '../../../../cluster/objects/objects.ts'
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../../../cluster/state/query.ts';
 import { messageOf } from '../../../../sdk/environment.ts';
-import type { Exercise } from '../../steps.ts';
-import { rollingKinds } from '../../surroundings/objects.ts';
+import type { Exercise } from '../../file/steps.ts';
+import { rollingKinds } from '../../file/surroundings/objects.ts';
 import {
   measuredWorkloadOf,
   countReplicas,

@@ -7,7 +7,7 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import { get, podsOnNode } from '../../../../cluster/state/query.ts';
 import { ApiError, nullIfMissing } from '../../../../sdk/client.ts';
-import type { ScenarioNode } from '../../nodes.ts';
+import type { ScenarioNode } from '../../file/nodes.ts';
 import { retrying } from '../manifests/apply.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { podsToDrain } from '../faults/drain.ts';

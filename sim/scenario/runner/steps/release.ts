@@ -4,8 +4,8 @@
 import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { at, numberAt, textAt, withAt } from '../../../../cluster/objects/fields.ts';
 import type { ObjectInput } from '../../../../sdk/client.ts';
-import { isDumped } from '../../manifests.ts';
-import type { Manifest } from '../../manifests.ts';
+import { isDumped } from '../../file/manifests.ts';
+import type { Manifest } from '../../file/manifests.ts';
 import {
   hookEventsOf,
   idOf,
@@ -19,7 +19,7 @@ import {
   ownsClaims,
   scaledId,
   templateOf,
-} from '../../surroundings/objects.ts';
+} from '../../file/surroundings/objects.ts';
 import { currentVersion, missingReason, podsOf, runsToCompletion } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import { applyManifests, writeManifest } from '../manifests/apply.ts';

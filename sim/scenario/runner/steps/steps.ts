@@ -2,8 +2,8 @@
 
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { BadInput } from '../../../world/artefact.ts';
-import type { Manifest } from '../../manifests.ts';
-import type { Step } from '../../steps.ts';
+import type { Manifest } from '../../file/manifests.ts';
+import type { Step } from '../../file/steps.ts';
 import { applyManifests, isSkipped, writeManifest } from '../manifests/apply.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { addNodes, removeNodes } from './machines.ts';

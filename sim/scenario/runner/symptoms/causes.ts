@@ -11,7 +11,7 @@ import type { ContainerFact } from '../../../../cluster/ports.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { scenarioLimits } from '../../limits.ts';
-import type { Manifest } from '../../manifests.ts';
+import type { Manifest } from '../../file/manifests.ts';
 import { applicationId, measuredWorkloadOf, podsOf } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { AnyCluster, Setback } from '../any-cluster.ts';
@@ -21,8 +21,8 @@ import type { Happening, Note } from './story.ts';
 import { createTriggers, peers } from './triggers.ts';
 import type { Triggers } from './triggers.ts';
 import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
-import { hookEventsOf, idOf, rollingKinds } from '../../surroundings/objects.ts';
-import type { Identity } from '../../surroundings/objects.ts';
+import { hookEventsOf, idOf, rollingKinds } from '../../file/surroundings/objects.ts';
+import type { Identity } from '../../file/surroundings/objects.ts';
 
 export interface Causes {
   readonly note: Note;

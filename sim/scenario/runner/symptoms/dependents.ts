@@ -1,8 +1,8 @@
 // When a Service loses its last ready pod, reports the applications whose annotation says that they depend on it.
 
 import type { Pod, Service } from '../../../../cluster/objects/types.ts';
-import { dependencyFinder, dependsOnAnnotation } from '../../surroundings/dependencies.ts';
-import { annotationOf, idOf, namespaceOf, titleOf } from '../../surroundings/objects.ts';
+import { dependencyFinder, dependsOnAnnotation } from '../../file/surroundings/dependencies.ts';
+import { annotationOf, idOf, namespaceOf, titleOf } from '../../file/surroundings/objects.ts';
 import { listApplications } from '../applications.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { displayName } from '../result.ts';

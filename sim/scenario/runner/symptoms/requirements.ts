@@ -18,8 +18,8 @@ import { budgetsOf } from '../judging/measure.ts';
 import type { SymptomKind } from '../result.ts';
 import { selectObjects } from '../select.ts';
 import { at, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { rollingKinds } from '../../surroundings/objects.ts';
-import type { Identity } from '../../surroundings/objects.ts';
+import { rollingKinds } from '../../file/surroundings/objects.ts';
+import type { Identity } from '../../file/surroundings/objects.ts';
 
 export interface Broken {
   readonly kind: SymptomKind;

@@ -18,8 +18,8 @@ import { peers } from './triggers.ts';
 import { watchUnrest } from './unrest.ts';
 import { watchData } from './data/watch.ts';
 import { watchReachability } from './reachability/watch.ts';
-import { withUsersClassName } from '../../surroundings/storage.ts';
-import { idOf as objectId, rollingKinds, titleOf } from '../../surroundings/objects.ts';
+import { withUsersClassName } from '../../file/surroundings/storage.ts';
+import { idOf as objectId, rollingKinds, titleOf } from '../../file/surroundings/objects.ts';
 import { watchChurn } from './churn.ts';
 import type { ReportExceptions } from './exceptions.ts';
 

@@ -5,9 +5,9 @@ import { controllerOf, resources } from '../../../../cluster/objects/objects.ts'
 import { list } from '../../../../cluster/state/query.ts';
 import { BadInputAtSeed } from '../../../world/artefact.ts';
 import { scenarioLimits } from '../../limits.ts';
-import type { Scenario } from '../../load.ts';
-import type { Manifest } from '../../manifests.ts';
-import type { Suite } from '../../suite.ts';
+import type { Scenario } from '../../file/load.ts';
+import type { Manifest } from '../../file/manifests.ts';
+import type { Suite } from '../../file/suite.ts';
 import type { AnyCluster } from '../any-cluster.ts';
 import { missingReason } from '../applications.ts';
 import type { Workload } from '../applications.ts';

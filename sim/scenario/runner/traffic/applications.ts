@@ -8,7 +8,7 @@ import { get } from '../../../../cluster/state/query.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import type { Application, Source } from '../../../world/traffic/model.ts';
 import { Server } from '../../../world/traffic/server.ts';
-import type { ApplicationSpec, CallSpec } from '../../traffic.ts';
+import type { ApplicationSpec, CallSpec } from '../../file/traffic.ts';
 import { applicationId, measuredWorkloadOf, isNamed } from '../applications.ts';
 import type { Workload } from '../applications.ts';
 import type { Cluster } from '../simulated/cluster.ts';

@@ -12,7 +12,7 @@ import { drawLatency, within } from '../../../world/traffic/latency.ts';
 import { stepModel } from '../../../world/traffic/model.ts';
 import type { Client, Source } from '../../../world/traffic/model.ts';
 import { tickMs } from '../../../world/traffic/retries.ts';
-import type { CallSpec, ClientSpec, Traffic } from '../../traffic.ts';
+import type { CallSpec, ClientSpec, Traffic } from '../../file/traffic.ts';
 import { isNamed, listApplications } from '../applications.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import { neverRests } from '../simulated/rest.ts';

@@ -2,8 +2,8 @@
 
 import type { CallCounts, Caller } from '../../../world/traffic/caller.ts';
 import { scenarioLimits } from '../../limits.ts';
-import { peakRate } from '../../traffic.ts';
-import type { CallSpec, Traffic } from '../../traffic.ts';
+import { peakRate } from '../../file/traffic.ts';
+import type { CallSpec, Traffic } from '../../file/traffic.ts';
 import { applicationId } from '../applications.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import type { Rest } from '../simulated/rest.ts';

@@ -7,7 +7,7 @@ import type { Backend, Route } from '../../../../cluster/ports/traffic.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { Destination, Spread } from '../../../world/traffic/caller.ts';
 import { blend } from '../../../world/traffic/model.ts';
-import type { ServiceName } from '../../traffic.ts';
+import type { ServiceName } from '../../file/traffic.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import type { Instance } from './applications.ts';
 

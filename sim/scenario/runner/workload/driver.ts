@@ -3,7 +3,7 @@
 import type { Random } from '../../../../cluster/random.ts';
 import type { Anomaly, AnomalyKind } from '../../workload/history.ts';
 import type { Spell } from '../../workload/spells.ts';
-import type { Workload } from '../../workload/workload.ts';
+import type { Workload } from '../../file/workload.ts';
 import type { Reply, Sessions } from './sessions.ts';
 
 export interface Driver {

@@ -1,6 +1,6 @@
 // Says why a call keeps failing before any fault, and what usually mends that.
 
-import type { Call } from '../../calls/call.ts';
+import type { Call } from '../../file/calls/call.ts';
 import { Unfit } from './driver.ts';
 import type { Reply } from './sessions.ts';
 

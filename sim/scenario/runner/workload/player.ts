@@ -5,13 +5,13 @@
 import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
 import type { Random } from '../../../../cluster/random.ts';
 import { BadInput, BadInputAtSeed } from '../../../world/artefact.ts';
-import type { FaultResult } from '../../faults.ts';
+import type { FaultResult } from '../../file/faults.ts';
 import { scenarioLimits } from '../../limits.ts';
 import { keyName, namesMax, valueName } from '../../workload/history.ts';
 import type { Anomaly } from '../../workload/history.ts';
 import { drawSpell, firstSpell, thinnedOut } from '../../workload/spells.ts';
 import type { Spell } from '../../workload/spells.ts';
-import type { Workload } from '../../workload/workload.ts';
+import type { Workload } from '../../file/workload.ts';
 import { clientsName } from '../calls/reach.ts';
 import type { Cluster } from '../simulated/cluster.ts';
 import { lengthOfTime } from '../explain/phrases.ts';

@@ -16,7 +16,7 @@ import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Endpoint } from '../../../programs/kernel/socket.ts';
 import type { Machine } from '../../../world/machine.ts';
-import { serviceLabel } from '../../template-replicas.ts';
+import { serviceLabel } from '../../file/template-replicas.ts';
 import { clientsName } from '../calls/reach.ts';
 import type { Reach } from '../calls/reach.ts';
 import type { Cluster } from '../simulated/cluster.ts';

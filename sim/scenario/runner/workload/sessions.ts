@@ -1,8 +1,8 @@
 // A workload's clients. Each logs in when it has to, and makes one operation or transaction at a time.
 
-import type { Call } from '../../calls/call.ts';
+import type { Call } from '../../file/calls/call.ts';
 import type { Exchange } from '../../workload/history.ts';
-import type { Operation, Workload } from '../../workload/workload.ts';
+import type { Operation, Workload } from '../../file/workload.ts';
 import { Client } from '../calls/client.ts';
 import type { Answered } from '../calls/client.ts';
 import { Modules } from '../calls/modules.ts';

@@ -1,8 +1,8 @@
 // Turns what a workload has found into a run's expectations, and puts the faults into each story.
 
-import type { FaultResult } from '../../faults.ts';
+import type { FaultResult } from '../../file/faults.ts';
 import type { Anomaly, AnomalyKind } from '../../workload/history.ts';
-import type { Workload } from '../../workload/workload.ts';
+import type { Workload } from '../../file/workload.ts';
 import { counted, lengthOfTime } from '../explain/phrases.ts';
 import { faultTitle, toExactSeconds } from '../result.ts';
 import type { ExpectationResult, StoryLine } from '../result.ts';

@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { shutdownGrace } from '../../../../runtime/cli/start/host-shutdown.ts';
 import { joinTarget } from '../../../../runtime/cli/host/install.ts';
-import { dataDirectoryOf, environmentText, unitText } from '../../../../runtime/admin/service-unit.ts';
+import { dataDirectoryOf, environmentText, unitText } from '../../../../runtime/admin/service/service-unit.ts';
 import { atLevel, createLog } from '../../../../runtime/host/logging.ts';
 import { vpnUnits } from '../../../../runtime/host/vpn-units.ts';
 import { writeSettings } from '../../../../runtime/peer/settings.ts';

@@ -5,7 +5,7 @@ import os from 'node:os';
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { chooseAddress, watchAddress } from '../../../../runtime/admin/node-address.ts';
+import { chooseAddress, watchAddress } from '../../../../runtime/admin/machine/node-address.ts';
 import { floatingAddresses, hostAddresses } from '../../../../runtime/host/interfaces.ts';
 
 const { networkInterfaces } = os;

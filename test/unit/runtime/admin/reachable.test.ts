@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { checkPathMtu, podRangeOf } from '../../../../runtime/admin/doctor/pod-network.ts';
-import { chooseAddress } from '../../../../runtime/admin/node-address.ts';
-import { checkReachable, judgeCallBack } from '../../../../runtime/admin/reachable.ts';
+import { chooseAddress } from '../../../../runtime/admin/machine/node-address.ts';
+import { checkReachable, judgeCallBack } from '../../../../runtime/admin/machine/reachable.ts';
 import { nodeAddress } from '../../../../runtime/cli/terminal/arguments.ts';
 import { defaultSettings } from '../../../../runtime/peer/settings.ts';
 

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { chooseRuntime } from '../../../../runtime/admin/choose-runtime.ts';
-import { resolveRuntime } from '../../../../runtime/admin/dev-host.ts';
+import { chooseRuntime } from '../../../../runtime/admin/service/choose-runtime.ts';
+import { resolveRuntime } from '../../../../runtime/admin/machine/dev-host.ts';
 import { checkEngine } from '../../../../runtime/admin/doctor/engine.ts';
 import { findEngine } from '../../../../runtime/engines/docker/discovery.ts';
 

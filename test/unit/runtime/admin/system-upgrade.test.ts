@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { servicePaths } from '../../../../runtime/admin/service-unit.ts';
+import { servicePaths } from '../../../../runtime/admin/service/service-unit.ts';
 import { finishDpkg } from '../../../../runtime/admin/ssh/apt.ts';
 import { upgradeScript } from '../../../../runtime/admin/ssh/system-upgrade.ts';
 

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readyNodes } from '../../../../runtime/cli/dev.ts';
 import { isOwnAddress } from '../../../../runtime/host/free-port.ts';
-import { createProgress } from '../../../../runtime/cli/terminal/progress.ts';
+import { createProgress } from '../../../../runtime/client/progress.ts';
 import { shoalCommand } from '../../../e2e/cluster.ts';
 
 test('a wrong call ends with 2, and one line says why', async () => {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { failureText } from '../../../../runtime/cli/deploy/report.ts';
+import { failureText } from '../../../../runtime/admin/deploy-steps/report.ts';
 
 async function reportOf(text, warning) {
   const server = createServer(({ url }, response) => {

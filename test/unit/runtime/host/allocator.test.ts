@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unitText } from '../../../../runtime/admin/service-unit.ts';
+import { unitText } from '../../../../runtime/admin/service/service-unit.ts';
 import { allocatorSettings, peerEnvironment, withholdAllocatorSettings } from '../../../../runtime/host/allocator.ts';
 
 test('the command and the service start a peer with the same allocator settings', () => {

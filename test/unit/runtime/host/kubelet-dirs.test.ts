@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { releaseKubeletDirs } from '../../../../runtime/admin/kubelet-dirs.ts';
+import { releaseKubeletDirs } from '../../../../runtime/admin/machine/kubelet-dirs.ts';
 import { createPodLogs } from '../../../../runtime/engines/shared/pod-logs.ts';
 import { openKubeletRoot, openLogDirs } from '../../../../runtime/host/kubelet-dirs.ts';
 import { defaultSettings, writeSettings } from '../../../../runtime/peer/settings.ts';

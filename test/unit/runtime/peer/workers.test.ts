@@ -17,7 +17,7 @@ import { everything } from '../../../../cluster/state/query.ts';
 import { emptyContents, stateOf } from '../../../../cluster/state/state.ts';
 import { workerTokenSecret } from '../../../../cluster/workers/tokens.ts';
 import { restoredState } from '../../../../runtime/admin/backup/restored-state.ts';
-import { completePromotion } from '../../../../runtime/admin/promotion.ts';
+import { completePromotion } from '../../../../runtime/admin/machine/promotion.ts';
 import { delegatedAccess } from '../../../../runtime/api/delegated-access.ts';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
 import { describeBackup } from '../../../../runtime/cli/backup/backup.ts';

@@ -18,7 +18,7 @@ import { isCounted, tallyRuns as tallyOf } from '../../../../sim/real/tally.ts';
 import { decide } from '../../../../sim/scenario/examine/verdict.ts';
 import { createTimeline } from '../../../../sim/real/timeline.ts';
 import { scenarioLimits } from '../../../../sim/scenario/limits.ts';
-import { loadScenario } from '../../../../sim/scenario/load.ts';
+import { loadScenario } from '../../../../sim/scenario/file/load.ts';
 import { scenarioCsv, scenarioPage } from '../../../../sim/scenario/output/scenario.ts';
 import { isSkipped } from '../../../../sim/scenario/runner/manifests/apply.ts';
 import { excerptOf } from '../../../../sim/scenario/runner/judging/output.ts';

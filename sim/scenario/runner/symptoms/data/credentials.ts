@@ -2,7 +2,7 @@
 // volume, and encryption keys.
 
 import { listAt, textAt } from '../../../../../cluster/objects/fields.ts';
-import { variablesOf } from '../../../surroundings/settings.ts';
+import { variablesOf } from '../../../file/surroundings/settings.ts';
 import { isDatabase } from './files.ts';
 import type { Loss, Reader } from './files.ts';
 

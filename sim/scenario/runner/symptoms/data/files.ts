@@ -3,8 +3,8 @@
 import { expand } from '../../../../../actors/agents/pod/env.ts';
 import { runsDurableDatabase } from '../../../../../cluster/objects/kinds/pod-data.ts';
 import type { Container, PodSpec } from '../../../../../cluster/objects/types.ts';
-import { programOf, settingsOf, valuesIn } from '../../../surroundings/settings.ts';
-import type { DataOf, Setting } from '../../../surroundings/settings.ts';
+import { programOf, settingsOf, valuesIn } from '../../../file/surroundings/settings.ts';
+import type { DataOf, Setting } from '../../../file/surroundings/settings.ts';
 import type { CauseKind } from '../../cause.ts';
 import { isWithin, joined, resolve } from './mounts.ts';
 import type { Location, Mount, Store } from './mounts.ts';

@@ -7,7 +7,7 @@ import { at, listAt, numberAt, textAt } from '../../../../../cluster/objects/fie
 import { isOnEveryNode, isPersistent } from '../../../../../cluster/objects/kinds/pod-data.ts';
 import type { Container } from '../../../../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { namespaceOf, templateOf } from '../../../surroundings/objects.ts';
+import { namespaceOf, templateOf } from '../../../file/surroundings/objects.ts';
 
 /** Storage that outlives a pod. */
 export interface Store {

@@ -3,8 +3,8 @@
 import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
 import type { Container, Service } from '../../../../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { namespaceOf, rollingKinds, templateOf } from '../../../surroundings/objects.ts';
-import { programOf } from '../../../surroundings/settings.ts';
+import { namespaceOf, rollingKinds, templateOf } from '../../../file/surroundings/objects.ts';
+import { programOf } from '../../../file/surroundings/settings.ts';
 import { locationOf, volumeNamesOf } from './mounts.ts';
 
 /**

@@ -5,9 +5,9 @@
 import { at, textAt } from '../../../../../cluster/objects/fields.ts';
 import type { Container, PodSpec, Service } from '../../../../../cluster/objects/types.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { asksForPods, containersOf, idOf, isKept, namespaceOf, ofKind } from '../../../surroundings/objects.ts';
-import { ownsClaims, podSpecPathOf, templateOf, titleOf } from '../../../surroundings/objects.ts';
-import { dataFinder } from '../../../surroundings/settings.ts';
+import { asksForPods, containersOf, idOf, isKept, namespaceOf, ofKind } from '../../../file/surroundings/objects.ts';
+import { ownsClaims, podSpecPathOf, templateOf, titleOf } from '../../../file/surroundings/objects.ts';
+import { dataFinder } from '../../../file/surroundings/settings.ts';
 import { causeAt, stepsOf } from '../../cause.ts';
 import type { Cause } from '../../cause.ts';
 import type { AnyCluster } from '../../any-cluster.ts';

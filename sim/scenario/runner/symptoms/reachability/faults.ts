@@ -4,8 +4,8 @@ import type { NetworkPolicy } from '../../../../../cluster/objects/kinds/network
 import type { Service, ServicePort } from '../../../../../cluster/objects/types.ts';
 import type { YamlPath } from '../../../../../cluster/objects/values/yaml.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { idOf, titleOf } from '../../../surroundings/objects.ts';
-import type { Identity } from '../../../surroundings/objects.ts';
+import { idOf, titleOf } from '../../../file/surroundings/objects.ts';
+import type { Identity } from '../../../file/surroundings/objects.ts';
 import { causeAt } from '../../cause.ts';
 import type { Cause, CauseKind } from '../../cause.ts';
 import type { DeadEnd, Refusal, Route } from './hops.ts';

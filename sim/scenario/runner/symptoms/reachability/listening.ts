@@ -4,8 +4,8 @@ import { canonicalText } from '../../../../../cluster/canonical.ts';
 import { sidecarsOf } from '../../../../../cluster/objects/kinds/pod-containers.ts';
 import { namedPort, servedPorts } from '../../../../../cluster/objects/kinds/served-ports.ts';
 import type { Container, Pod } from '../../../../../cluster/objects/types.ts';
-import { settingsOf, valuesIn } from '../../../surroundings/settings.ts';
-import type { DataOf, Setting } from '../../../surroundings/settings.ts';
+import { settingsOf, valuesIn } from '../../../file/surroundings/settings.ts';
+import type { DataOf, Setting } from '../../../file/surroundings/settings.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
 
 /** A pod that may receive requests, or a stand-in pod built from a workload's template. */

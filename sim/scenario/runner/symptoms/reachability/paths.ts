@@ -5,13 +5,19 @@ import { matchesLabels } from '../../../../../cluster/objects/selector.ts';
 import type { Pod, PodTemplateSpec, Service } from '../../../../../cluster/objects/types.ts';
 import type { YamlPath } from '../../../../../cluster/objects/values/yaml.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { addressesIn } from '../../../surroundings/addresses.ts';
-import type { Address } from '../../../surroundings/addresses.ts';
-import { dependsOnAnnotation, serviceResolver } from '../../../surroundings/dependencies.ts';
-import { annotationOf, idOf, isWebhookConfiguration, namespaceOf, templateOf } from '../../../surroundings/objects.ts';
-import { backendFieldsOf } from '../../../surroundings/routes.ts';
-import { dataFinder, settingsOf } from '../../../surroundings/settings.ts';
-import type { DataOf } from '../../../surroundings/settings.ts';
+import { addressesIn } from '../../../file/surroundings/addresses.ts';
+import type { Address } from '../../../file/surroundings/addresses.ts';
+import { dependsOnAnnotation, serviceResolver } from '../../../file/surroundings/dependencies.ts';
+import {
+  annotationOf,
+  idOf,
+  isWebhookConfiguration,
+  namespaceOf,
+  templateOf,
+} from '../../../file/surroundings/objects.ts';
+import { backendFieldsOf } from '../../../file/surroundings/routes.ts';
+import { dataFinder, settingsOf } from '../../../file/surroundings/settings.ts';
+import type { DataOf } from '../../../file/surroundings/settings.ts';
 import { stepsOf } from '../../cause.ts';
 
 export interface Path {

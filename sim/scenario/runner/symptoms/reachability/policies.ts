@@ -9,7 +9,7 @@ import { overlaps, parseSubnet, subnetAround } from '../../../../../cluster/obje
 import { without } from '../../../../../cluster/objects/values/subnet-sets.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { ObjectInput } from '../../../../../sdk/client.ts';
-import { namespaceOf, ofKind } from '../../../surroundings/objects.ts';
+import { namespaceOf, ofKind } from '../../../file/surroundings/objects.ts';
 import type { Port } from './listening.ts';
 import type { Client } from './paths.ts';
 

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../../cluster/random.ts';
-import { isolationLevels } from '../../../../../sim/scenario/workload/schema.ts';
+import { isolationLevels } from '../../../../../sim/scenario/file/workload-schema.ts';
 import { findViolation } from '../../../../../sim/scenario/workload/transactions.ts';
 
 /** `x+1` adds 1 to x, and `x=12` reads x as [1, 2]. A last word names another outcome. They all overlap in time. */

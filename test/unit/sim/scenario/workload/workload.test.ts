@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadScenario } from '../../../../../sim/scenario/load.ts';
+import { loadScenario } from '../../../../../sim/scenario/file/load.ts';
 
 const sound = { add: 'POST http://web/{key} {value}', read: 'http://web/{key}' };
 const load = (workload, rest) => loadScenario({ nodes: [{ name: 'a' }], workload, ...rest });

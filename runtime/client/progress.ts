@@ -1,0 +1,33 @@
+// Progress of long steps: one line that is rewritten on a terminal, plain lines without one.
+
+import pc from 'picocolors';
+import { computer } from './computer.ts';
+
+export interface Progress {
+  /** A step began, or moved on. */
+  step(text: string): void;
+  /** It is over. */
+  done(text: string): void;
+  /** Something happened meanwhile. */
+  note(text: string): void;
+}
+
+export function createProgress(out: NodeJS.WriteStream = computer().process.stdout): Progress {
+  const live = out.isTTY === true;
+  let last = '';
+  return {
+    step(text) {
+      if (live) out.write(`\r\u001b[K${pc.cyan('…')} ${text}`);
+      else if (text !== last) out.write(`${text}\n`);
+      last = text;
+    },
+    done(text) {
+      out.write(live ? `\r\u001b[K${pc.green('✓')} ${text}\n` : `${text}\n`);
+      last = '';
+    },
+    note(text) {
+      const under = live && last !== '' ? `${pc.cyan('…')} ${last}` : '';
+      out.write(live ? `\r\u001b[K${text}\n${under}` : `${text}\n`);
+    },
+  };
+}
