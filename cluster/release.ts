@@ -3,28 +3,24 @@
 
 import { budgetLimits } from './limits/budget.ts';
 
+/** The level that this release brings. Code assumes the one before it, so raise this alone when a release begins. */
+const newestLevel = 12;
+
+/** The levels at which the rules for applying entries or encoding snapshots changed. Only the replay asks for them. */
 export const featureLevels = {
-  /** Release 0.1.0, which knows nothing of levels. */
+  /** The oldest data that opens. Its log names no level. */
   initial: 1,
-  /** Release 0.2.0: quotas count what a resized pod still holds, and the API accepts that release's fields. */
+  /** Quotas count what a resized pod still holds. */
   podResize: 2,
-  /** Release 0.3.0: peers exchange that release's messages, such as the results of their health checks. */
-  nodeHealth: 3,
-  /** Release 0.4.0: checked volume copies, the cluster's backup schedule, and the state's limit. */
-  release04: 4,
-  /** @deprecated The name under which 0.4.0 exported `release04`. */
-  checkedCopies: 4,
-  /** `features.ts` lists what each level turns on. */
-  release05: 5,
-  release06: 6,
-  release07: 7,
-  release08: 8,
-  release09: 9,
-  release010: 10,
-  release011: 11,
-  release012: 12,
+  /** An entry may carry only what an update changed. */
+  deltas: 3,
+  /** A snapshot's head lists the accounts' debts. */
+  debts: 5,
+  /** A Service gets its `healthCheckNodePort` in the write that asks for one. */
+  healthCheckPorts: 8,
 } as const;
 
+/** The levels of the clusters that a peer can serve in. */
 export interface LevelRange {
   readonly minLevel: number;
   readonly maxLevel: number;
@@ -33,9 +29,21 @@ export interface Release extends LevelRange {
   readonly version: string;
 }
 
-export const firstRelease: Release = { version: '0.1.0', minLevel: 1, maxLevel: 1 };
+/** Release 0.N.0 brought level N. Each runs beside its predecessor only. */
+const releaseAt = (maxLevel: number): Release => ({
+  version: `0.${maxLevel}.0`,
+  minLevel: Math.max(featureLevels.initial, maxLevel - 1),
+  maxLevel,
+});
+
+export const firstRelease = releaseAt(featureLevels.initial);
+/** The oldest release whose peers can run beside this one's. */
+export const previousRelease = releaseAt(newestLevel - 1);
 /** A test keeps the version equal to that of package.json. */
-export const thisRelease: Release = { version: '0.12.0', minLevel: 1, maxLevel: featureLevels.release012 };
+export const thisRelease = releaseAt(newestLevel);
+
+/** The lowest level at which a cluster serves. One that opens older data first raises its level to this. */
+export const assumedLevel = thisRelease.minLevel;
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 
@@ -56,15 +64,19 @@ export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number)
   return null;
 }
 
+/** Why a release can't open data that was stored at `level`, or null if it can. No data is too old. */
+export const dataMismatch = ({ maxLevel }: LevelRange, level: number): string | null =>
+  levelMismatch({ minLevel: featureLevels.initial, maxLevel }, level);
+
 /**
  * A joiner states its levels at the end of its nonce, much as TLS 1.3 signals versions in its random value. Release
  * 0.1.0 rejects messages with extra fields but takes any nonce, and the handshake's proofs cover it.
- * From level 4 on, three digits before the levels give its memory budget, or 0 if it has none.
+ * Three digits before the levels give its memory budget, or 0 if it has none.
  */
 export function nonceWithLevels(nonce: string, { minLevel, maxLevel }: LevelRange, budgetBytes: number = 0): string {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   const units = Math.min(0xfff, Math.floor(budgetBytes / budgetLimits.unitBytes));
-  const budget = maxLevel < featureLevels.release04 ? '' : hex(units, 3);
+  const budget = hex(units, 3);
   const suffix = budget + nonceMarker + hex(minLevel, 2) + hex(maxLevel, 2);
   return nonce.slice(0, -suffix.length) + suffix;
 }
@@ -75,7 +87,7 @@ export function levelsInNonce(nonce: string): LevelRange {
 }
 
 export function budgetInNonce(nonce: string): number | null {
-  if (levelsInNonce(nonce).maxLevel < featureLevels.release04) return null;
+  if (levelsInNonce(nonce) === firstRelease) return null;
   return parseInt(nonce.slice(-15, -12), 16) * budgetLimits.unitBytes || null;
 }
 

@@ -7,8 +7,8 @@ import { decodeState } from '../../cluster/state/snapshot.ts';
 import { createState } from '../../cluster/state/state.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { incarnationFact } from './runs.ts';
-import { levelOf } from '../../cluster/state/level.ts';
-import { levelMismatch } from '../../cluster/release.ts';
+import { storedLevelOf } from '../../cluster/state/level.ts';
+import { dataMismatch } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import { levelSetBy } from '../../cluster/wire.ts';
 
@@ -39,8 +39,8 @@ export function recoveredState(recovery: DiskRecovery, once: Ports['once']): Sta
 /** Why this release can't use the data directory, or null. `state` is that of the disk's snapshot. */
 export function storedLevelMismatch(release: Release, { log }: DiskRecovery, state: State): string | null {
   if (state.revision === 0 && log.entries.length === 0) return null;
-  return levelMismatch(
+  return dataMismatch(
     release,
-    log.entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), levelOf(state)),
+    log.entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), storedLevelOf(state)),
   );
 }

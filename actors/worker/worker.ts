@@ -10,7 +10,6 @@ import { createState } from '../../cluster/state/state.ts';
 import { workerNamed } from '../../cluster/state/nodes/workers.ts';
 import { isRefusal } from '../../cluster/wire/fields.ts';
 import { decodeWorkerMessage } from '../../cluster/wire/workers.ts';
-import { sendsLosses } from '../../cluster/workers/address-losses.ts';
 import type { Changed } from '../../cluster/workers/held-set.ts';
 import type { StatsPages } from '../agents/stats/pages.ts';
 import type { PeerConfig } from '../core/core.ts';
@@ -126,7 +125,7 @@ export function createWorker(
       advance('caught-up');
       agents.caughtUp();
       reportDurable();
-    } else if (head.complete.shared && sendsLosses(core.state)) agents.addressesLost('unknown');
+    } else if (head.complete.shared) agents.addressesLost('unknown');
     if (head.losses.length > 0) agents.addressesLost(head.losses);
     agents.reviewReadiness();
     const granted = workerNamed(core.state, config.name)?.promotion;

@@ -2,7 +2,6 @@
 
 import { parseArgs } from 'node:util';
 import { present } from '../../cluster/assert.ts';
-import { levelSupports, neededLevel } from '../../cluster/features.ts';
 import { confirmed } from '../../runtime/client/ask.ts';
 import { startCluster } from '../../test/e2e/cluster.ts';
 import { endWithUs } from '../../test/ending.ts';
@@ -86,7 +85,7 @@ async function onOwnCluster(steps: readonly Step[]): Promise<void> {
 }
 
 async function mayJoin(api: Api, steps: readonly Step[], isConfirmed: boolean): Promise<boolean> {
-  const { members, upgrade } = await statusOf(api),
+  const { members } = await statusOf(api),
     free = await freeSubnets(api);
   // A lost node keeps its subnet.
   let nodes = 0,
@@ -95,8 +94,6 @@ async function mayJoin(api: Api, steps: readonly Step[], isConfirmed: boolean): 
     if (name === 'lose') live -= Math.min(live, Math.ceil((live * size) / 100));
     if (name === 'join' && size > live) [nodes, live] = [nodes + size - live, size];
   }
-  if (!levelSupports(upgrade?.level ?? 0, 'worker-patches'))
-    throw new Error(`hollow workers need ${neededLevel('worker-patches')}`);
   if (nodes > free) {
     throw new Error(
       `${nodes} hollow workers need a pod subnet each, and ${free} are free; ` +

@@ -9,7 +9,6 @@ import { isProblem } from '../protocol/status.ts';
 import type { Problem } from '../protocol/status.ts';
 import { tasksBefore } from '../state/backups/snapshot-order.ts';
 import { claimOfTask } from '../state/backups/volume-tasks.ts';
-import { supports } from '../state/level.ts';
 import type { State } from '../state/state.ts';
 import { recordOf } from '../state/volumes/replicated-volumes.ts';
 import type { VolumeRecord } from '../objects/records/volumes/replicated-volume.ts';
@@ -19,8 +18,7 @@ import type { Quiescing } from './quiescing.ts';
 /** A claim that has never been used needs no snapshot, and one that is read file by file has no instant. */
 export const canJoin = (task: BackupTask): boolean => !isFinished(task) && task.pauseMsMax > 0;
 
-export const mayTakeJointly = (state: State, tasks: readonly BackupTask[]): boolean =>
-  supports(state, 'joint-snapshots') && tasks.filter(canJoin).length > 1;
+export const mayTakeJointly = (tasks: readonly BackupTask[]): boolean => tasks.filter(canJoin).length > 1;
 
 /**
  * Makes the new backups that can join into the members of a joint snapshot. Their hooks are only checked: the leader

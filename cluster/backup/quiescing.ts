@@ -12,12 +12,10 @@ import { isFinished, newTaskFields } from '../objects/records/backups/volume-tas
 import type { BackupHook, BackupTask, QuiesceTask } from '../objects/records/backups/volume-task.ts';
 import { isProblem, problem } from '../protocol/status.ts';
 import type { Problem } from '../protocol/status.ts';
-import { supports } from '../state/level.ts';
 import { get } from '../state/query.ts';
 import { recordOf } from '../state/volumes/replicated-volumes.ts';
 import type { State } from '../state/state.ts';
 import { boundVolumeOf, isNodeReady, podsUsing } from '../state/backups/volume-tasks.ts';
-import { neededLevel } from '../features.ts';
 
 export interface Quiescing {
   readonly task: BackupTask;
@@ -47,10 +45,6 @@ export function planQuiescing(
   if (isProblem(found)) return found;
   const { work, warnings } = found;
   const hasHooks = [...work.values()].some(({ hooks }) => hooks.length > 0);
-  if (!supports(state, 'backup-hooks')) {
-    if (hasHooks) warnings.push(`hooks need ${neededLevel('backup-hooks')}`);
-    work.clear();
-  }
   const after = before({ ...backup, hasHooks });
   const order = after.length > 0 && { after };
   const task = { ...backup, ...order, ...(warnings.length > 0 && { warnings }) };

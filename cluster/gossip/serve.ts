@@ -33,7 +33,7 @@ export function serve(
     const snapshot = freshSnapshot(served, view);
     if (snapshot !== null) return sendChunk(served, snapshot, to, id, 0, nowMs, out);
     // Left without an answer, the asker would go from member to member and make each encode the whole state.
-    if (view.saysPreparing === true) out.push({ type: 'send', to, message: { type: 'preparing', id } });
+    out.push({ type: 'send', to, message: { type: 'preparing', id } });
   };
   if (asked.type === 'pull-snapshot') {
     const kept = served.snapshot;

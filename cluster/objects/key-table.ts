@@ -40,7 +40,7 @@ const text: Value = { pattern: /^/, expected: 'text' };
 // oxfmt-ignore
 export const keyTable = {
   'accepted-size': {
-    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('1', '2'), restore: 'drop', needs: 'accepted-size',
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('1', '2'), restore: 'drop', needs: null,
     help: 'On `kube-system`: `TooFewMembers` is reported only below this many members. `shoal accept-size` sets it.',
   },
   'access': {
@@ -88,7 +88,7 @@ export const keyTable = {
     help: 'It is [behind a router](../operating/wireguard.md).',
   },
   'boundary': {
-    is: 'label', on: ['NetworkPolicy'], setBy: 'user', value: oneOf('project', 'preview', 'namespace'), restore: 'keep', needs: 'previews',
+    is: 'label', on: ['NetworkPolicy'], setBy: 'user', value: oneOf('project', 'preview', 'namespace'), restore: 'keep', needs: null,
     help: 'It [only narrows](../guides/networking.md#boundaries) what other policies allow.',
   },
   'certificate': {
@@ -100,7 +100,7 @@ export const keyTable = {
     help: "A path that the [domain's check](ingress.md#checks-of-domains) may request.",
   },
   'closed': {
-    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: 'closed-namespaces',
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
     help: "It is [closed](../guides/networking.md#closed-namespaces) to other namespaces' pods, both ways.",
   },
   'cluster-dns': {
@@ -124,7 +124,7 @@ export const keyTable = {
     help: 'The volume or folder of the compose file that it holds.',
   },
   'concurrent-writers': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: 'concurrent-writers',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: "A Deployment's old and new pod may [write to their claims at the same time](deploying.md#volumes-with-two-writers).",
   },
   'confined': {
@@ -148,7 +148,7 @@ export const keyTable = {
     help: 'The certificate that it copies for Traefik.',
   },
   'cordoned-by': {
-    is: 'annotation', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: 'chores',
+    is: 'annotation', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'The chore that cordoned it. The cordon ends with that chore, unless you remove this annotation.',
   },
   'credential-version': {
@@ -160,7 +160,7 @@ export const keyTable = {
     help: 'Whether its [files](../guides/storage.md) have been created.',
   },
   'data-journal': {
-    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: 'optional-data-journal',
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Whether the replicated volume [journals its data](../guides/replicated-volumes.md#data-journaling) from its next mount on. Without it, all do but those of recognised databases.',
   },
   'deleting-data-since': {
@@ -172,7 +172,7 @@ export const keyTable = {
     help: 'The Services that it needs, for a [rehearsal](../simulating/rehearse.md).',
   },
   'devices': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'compose-pods',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: "The node's devices for its containers, as `SOURCE:TARGET:PERMISSIONS,…`.",
   },
   'dns-alias': {
@@ -180,7 +180,7 @@ export const keyTable = {
     help: 'A second name in DNS: its own, with underscores in place of some hyphens.',
   },
   'docker-resolver': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-pods',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: "It also reaches cluster DNS at Docker's 127.0.0.11, and has Docker's [CPU weight](process-limits.md).",
   },
   'domains': {
@@ -208,7 +208,7 @@ export const keyTable = {
     help: "The container whose image, paths and variables the drill's command gets. By default, one that writes the claim.",
   },
   'enforce-sizes': {
-    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: 'previews',
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
     help: 'Pods [stop](../guides/storage.md#claims) if they write to a local volume that has outgrown its size.',
   },
   'external-ipv6': {
@@ -224,7 +224,7 @@ export const keyTable = {
     help: "An operator's pods [show a lost node at once](failure-signals.md).",
   },
   'fenced-failover-seconds': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: count, restore: 'keep', needs: 'fencing',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: count, restore: 'keep', needs: null,
     help: 'The lease of [fenced failover](../guides/fencing.md).',
   },
   'fenced-pod': {
@@ -236,7 +236,7 @@ export const keyTable = {
     help: 'The replicated volumes of that pod.',
   },
   'finish-on-success': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-pods',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'A container that exits with 0 by itself is not restarted.',
   },
   'floating-ip-support': {
@@ -256,7 +256,7 @@ export const keyTable = {
     help: 'Since when new connections wait for the successor of its last pod.',
   },
   'host-gateway': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'compose-networks',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: 'Names in its /etc/hosts for the address of its node, separated by commas.',
   },
   'ingress-uses-endpoints': {
@@ -264,7 +264,7 @@ export const keyTable = {
     help: 'Why Traefik bypasses its cluster IP.',
   },
   'inspect-image': {
-    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: 'compose-pods',
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: "It only reports its images' settings, and never starts.",
   },
   'ingress-load': {
@@ -284,11 +284,11 @@ export const keyTable = {
     help: 'Its address for [IPv6 visitors](../guides/ipv6.md), and the nodes that it reaches.',
   },
   'keep-preview': {
-    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'original', needs: 'previews',
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'original', needs: null,
     help: "On a [preview](../guides/previews.md), the older form of `protected: administrator`.",
   },
   'keep-volume': {
-    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: 'kept-volumes',
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: null,
     help: 'Once it is deleted, its volume is kept for a day. A claim of the same name gets it back by naming it in `volumeName`.',
   },
   'kept': {
@@ -312,11 +312,11 @@ export const keyTable = {
     help: 'Whether the status, `shoal leave` and [rehearsals](../simulating/rehearse.md) count the loss of its local files.',
   },
   'local-fallback': {
-    is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-pods',
+    is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: "With `externalTrafficPolicy: Local`, a node without an endpoint uses the other nodes'.",
   },
   'lowered-by': {
-    is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'drop', needs: 'chores',
+    is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'The chore that lowered its minimum of copies. The minimum rises again if that chore is abandoned.',
   },
   'maintenance-until': {
@@ -368,7 +368,7 @@ export const keyTable = {
     help: 'An import may have left part of a copy beside its files.',
   },
   'password-secret': {
-    is: 'annotation', on: ['Ingress'], setBy: 'user', value: text, restore: 'keep', needs: 'site-options',
+    is: 'annotation', on: ['Ingress'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: 'A Secret of type `kubernetes.io/basic-auth`, with the name and password that visitors must give.',
   },
   'paused': {
@@ -380,7 +380,7 @@ export const keyTable = {
     help: "The identity of the node's peer.",
   },
   'preview': {
-    is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'original', needs: 'previews',
+    is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'original', needs: null,
     help: 'It is a [preview](../guides/previews.md): its holder, domains, lifetime and age, as JSON.',
   },
   'preview-holder': {
@@ -388,15 +388,15 @@ export const keyTable = {
     help: 'The colleague whom it lets into a preview.',
   },
   'preview-terms': {
-    is: 'annotation', on: ['ServiceAccount'], setBy: 'shoal', restore: 'keep', needs: 'previews',
+    is: 'annotation', on: ['ServiceAccount'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The previews that the colleague may open, as JSON.',
   },
   'process-limits': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'process-limits',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: "Its containers' [limits of processes, ulimits and CPU shares](process-limits.md), as JSON.",
   },
   'protected': {
-    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('administrator', 'holder'), restore: 'keep', needs: 'protection-marks',
+    is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('administrator', 'holder'), restore: 'keep', needs: null,
     help: 'Who has [protected](../guides/protection.md) the project. `shoal compose protect` sets it.',
   },
   'public-address': {
@@ -408,7 +408,7 @@ export const keyTable = {
     help: 'The namespaces that it has lately [kept](../guides/isolation.md) from taking all of its disk or process IDs.',
   },
   'ready-ports': {
-    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'compose-networks',
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,
     help: 'Further ports, separated by commas, any of which passes the TCP readiness probe of its first container.',
   },
   'rebalance': {
@@ -420,7 +420,7 @@ export const keyTable = {
     help: 'How far `shoal reboot` has got. Nodes that await their turn have a taint of this name.',
   },
   'redirect-www': {
-    is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: 'site-options',
+    is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Redirects `www.HOST` to `HOST`, where it has rules for both.',
   },
   'restarting': {
@@ -472,11 +472,11 @@ export const keyTable = {
     help: 'It is the only replica of its Deployment.',
   },
   'site-check': {
-    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: 'site-options',
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The path from `x-shoal.check`, or `off`.',
   },
   'site-failed': {
-    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'original', needs: 'site-options',
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'original', needs: null,
     help: 'When a deployment found that its page answers with a server error.',
   },
   'start-after': {
@@ -548,12 +548,8 @@ export const keyTable = {
     help: 'An import into it has not ended.',
   },
   'unready-fallback': {
-    is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-networks',
+    is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'While no endpoint serves, connections go to those that are not ready yet.',
-  },
-  'upgraded-from': {
-    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
-    help: 'The build that it ran before its upgrade.',
   },
   'use': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'node', restore: 'keep', needs: null,
@@ -568,7 +564,7 @@ export const keyTable = {
     help: '[Backups](../operating/backup.md) run the hooks that were written for Velero.',
   },
   'volume-copies': {
-    is: 'label', on: ['Node'], setBy: 'administrator', value: oneOf('none'), restore: 'drop', needs: 'volume-copies-label',
+    is: 'label', on: ['Node'], setBy: 'administrator', value: oneOf('none'), restore: 'drop', needs: null,
     help: 'It gets no new copies of replicated volumes.',
   },
   'volume-task': {
@@ -589,7 +585,7 @@ export const keyTable = {
   },
   'write-through': {
     is: 'annotation', on: ['PersistentVolumeClaim', 'PersistentVolume'], setBy: 'user', value: oneOf('auto', 'always', 'never'),
-    restore: 'keep', needs: 'write-through',
+    restore: 'keep', needs: null,
     help: 'Whether the replicated volume [writes through](../guides/replicated-volumes.md#speed) from its next mount on.',
   },
   'writes-dns': {

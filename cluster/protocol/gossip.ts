@@ -161,8 +161,6 @@ export interface RepairView extends LogView {
     { readonly entries: readonly Entry[]; readonly prevTerm: Term } | 'compacted';
   /** The live members to pull announced entries from, best first. */
   readonly sources?: () => readonly PeerId[];
-  /** Whether every member understands the message `preparing`. */
-  readonly saysPreparing?: boolean;
   /** The state as it is now, encoded: costly, so asked for rarely. */
   /** Null: it is being made; whoever asks again later gets it. */
   readonly snapshotNow: () => { readonly meta: SnapshotMeta; readonly data: Uint8Array } | null;

@@ -8,7 +8,6 @@ import { createOp, newborn, resources, updateOp } from '../objects/objects.ts';
 import type { Birth } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { bytesText } from '../objects/values/amounts.ts';
-import { featureLevels } from '../release.ts';
 import { get } from './query.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
@@ -55,19 +54,16 @@ export function nextLimit(state: State, budgetBytes: number): number {
 
 /** The largest state that a member with this budget can hold. */
 export const capacityOf = (budgetBytes: number): number =>
-  Math.min(
-    roundedUpToMebibytes(budgetBytes * budgetLimits.stateShare),
-    stateBytesMax(featureLevels.release04, budgetBytes),
-  );
+  Math.min(roundedUpToMebibytes(budgetBytes * budgetLimits.stateShare), stateBytesMax(budgetBytes));
 
-/** The limit before feature level 4. Releases before level 3 refuse a snapshot of over 1 GiB. */
-export function stateBytesMax(level: number, heapBytesMax: number = 0): number {
+/** The limit until a leader has set one, and the most that it may set. */
+export function stateBytesMax(heapBytesMax: number = 0): number {
   const share = Math.floor(heapBytesMax * limits.stateShareOfHeap);
-  const fitting = level < featureLevels.nodeHealth ? 0 : Math.min(limits.largeStateBytesMax, share);
+  const fitting = Math.min(limits.largeStateBytesMax, share);
   return Math.max(limits.stateBytesMax, fitting);
 }
 
-/** The memory budget that a node reports. Null if the node doesn't report one, like those of releases before 0.4.0. */
+/** The memory budget that a node reports. Null if the node doesn't report one. */
 export function budgetOfNode(state: State, name: string): number | null {
   const bytes = Number(get(state, objectKey(resources.nodes, '', name))?.metadata.annotations?.[memoryBudgetKey]);
   return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : null;

@@ -7,7 +7,8 @@ import { applyDelta, deltaOf } from '../objects/values/delta.ts';
 import type { Json } from '../objects/values/json.ts';
 import type { KubeObject } from '../objects/types.ts';
 import { isKubeObject } from '../wire/command.ts';
-import { supports } from './level.ts';
+import { featureLevels } from '../release.ts';
+import { storedLevelOf } from './level.ts';
 import type { State } from './state.ts';
 
 /**
@@ -29,7 +30,7 @@ export function withDeltas(state: State, ops: readonly Op[]): readonly (Op | Del
   });
 }
 
-export const acceptsDeltas = (state: State): boolean => supports(state, 'deltas');
+export const acceptsDeltas = (state: State): boolean => storedLevelOf(state) >= featureLevels.deltas;
 
 /** The whole object that the delta stands for; null if it gives no valid one. */
 export function objectAfter(base: KubeObject, { delta }: DeltaOp): KubeObject | null {

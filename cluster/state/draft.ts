@@ -6,7 +6,7 @@
 import { splitKey, uid } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { unreachable } from '../assert.ts';
-import { levelSupports } from '../features.ts';
+import { featureLevels } from '../release.ts';
 import type { DeltaOp } from '../objects/commands.ts';
 import { resources } from '../objects/objects.ts';
 import type { KubeObject, Namespace, Service } from '../objects/types.ts';
@@ -165,7 +165,7 @@ export class Draft {
   /** Clients read the port from the answer to their write. Few Services need one, so no table keeps track of them. */
   #withHealthCheck(service: Service): Service {
     if (!needsHealthCheck(service.spec) || service.spec.healthCheckNodePort) return service;
-    if (!levelSupports(this.#state.level, 'health-check-ports')) return service;
+    if (this.#state.level < featureLevels.healthCheckPorts) return service;
     const written = [...this.#touched].filter(([key]) => splitKey(key).resource === resources.services);
     const others = [...this.#state.objects.list(resources.services), ...written.map(([, { last }]) => last)];
     return withHealthCheckPort(service, others as Service[]) ?? service;

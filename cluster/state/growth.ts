@@ -13,7 +13,6 @@ import type { KubeObject } from '../objects/types.ts';
 import { workloads } from '../objects/kinds/workloads.ts';
 import { stateLimit } from './capacity.ts';
 import { chargeOf } from './memory/charge.ts';
-import { supports } from './level.ts';
 import { partiesOf } from './memory/overdraft.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
@@ -66,18 +65,9 @@ function advancesDeletion(op: Op, current: KubeObject | undefined): boolean {
   return !isDeleting(current) || finalizers(op.object) < finalizers(current);
 }
 
-/** A write without an account counts towards Shoal's own share of its namespace, and must leave some for statuses. */
-const anonymousCeilingMax = 1.04;
-
-function reserveFor(state: State, { account, fence }: Command, write: Write): Reserve {
+function reserveFor(state: State, { account }: Command, write: Write): Reserve {
   if (write.added > budgetLimits.healingWriteBytesMax || write.resource === resources.events) return reserves.none;
-  if (account !== undefined) return clientReserve(state, write);
-  if (fence !== undefined || supports(state, 'reserve-shares')) return ownReserve(state, write);
-  // Until commands name their accounts, a node's write looks like a client's, and only its kind can decide.
-  const reserve = clientReserve(state, write);
-  if (reserve.ceiling <= reserves.modest.ceiling) return reserves.none;
-  const isOfNode = write.current !== null && (write.resource === resources.pods || isVital(write.resource));
-  return isOfNode ? reserves.ownHealing : { ceiling: Math.min(reserve.ceiling, anonymousCeilingMax), share: Infinity };
+  return account === undefined ? ownReserve(state, write) : clientReserve(state, write);
 }
 
 function ownReserve(state: State, { resource, object, current }: Write): Reserve {

@@ -1,33 +1,30 @@
 // The cluster's feature level, and what the operator has said about the next one.
 
 import { objectKey } from '../ids.ts';
-import { createOp, newborn, resources, updateOp } from '../objects/objects.ts';
+import { createOp, newborn, updateOp } from '../objects/objects.ts';
 import type { Birth } from '../objects/objects.ts';
-import type { KubeObject, Node } from '../objects/types.ts';
-import { get, list } from './query.ts';
+import type { KubeObject } from '../objects/types.ts';
+import { get } from './query.ts';
 import { contentsOf } from './state.ts';
 import type { State } from './state.ts';
 import type { Op } from './types.ts';
-import { featureLevels } from '../release.ts';
-import { isFromEarlyBuild } from '../objects/records/nodes/node-release.ts';
+import { assumedLevel } from '../release.ts';
 import { levelSupports } from '../features.ts';
 import type { Feature } from '../features.ts';
 import { recordResource } from '../objects/record-kinds.ts';
 
-export const levelOf = (state: State): number => contentsOf(state).level;
+/** The level that the log has reached. Only the replay and the opening may act on one below the assumed level. */
+export const storedLevelOf = (state: State): number => contentsOf(state).level;
+
+export const levelOf = (state: State): number => Math.max(storedLevelOf(state), assumedLevel);
+
+/** Whether the state is still below the assumed level. Such a cluster elects and replicates, but takes no write. */
+export const isOpening = (state: State): boolean => state.revision > 0 && storedLevelOf(state) < assumedLevel;
 
 export const supports = (state: State, feature: Feature): boolean => levelSupports(levelOf(state), feature);
 
 /** The index of the entry that turned the level on; 0 at the initial level. */
 export const levelIndexOf = (state: State): number => contentsOf(state).levelIndex;
-
-/** The names of the nodes that run the early build of 0.1.0, or can still return to it. */
-export function earlyBuildNodes(state: State): string[] {
-  if (levelOf(state) > featureLevels.initial) return [];
-  return list<Node>(state, resources.nodes)
-    .filter(isFromEarlyBuild)
-    .map(({ metadata }) => metadata.name);
-}
 
 /** When the next level turns on, once every member supports it: after a delay, not at all, or at once. */
 export const upgradeModes = ['auto', 'hold', 'now'] as const;

@@ -14,7 +14,6 @@ import type { WorkloadEstimate } from '../objects/records/memory/memory-estimate
 import type { ConfigMap, Pod } from '../objects/types.ts';
 import type { MemorySummary } from '../protocol/memory.ts';
 import type { UsageFound } from '../usage.ts';
-import { supports } from './level.ts';
 import { get } from './query.ts';
 import type { State } from './state.ts';
 
@@ -59,7 +58,7 @@ export const memorySettingsKey = keyOf(resources.configMaps, {
 });
 
 export const learnsMemory = (state: State): boolean =>
-  supports(state, 'memory-estimates') && get<ConfigMap>(state, memorySettingsKey)?.data?.['estimates'] !== 'off';
+  get<ConfigMap>(state, memorySettingsKey)?.data?.['estimates'] !== 'off';
 
 /** Validates one entry of the memory settings ConfigMap. Returns null if it is valid, or belongs to another ConfigMap. */
 export function memorySettingError(object: ConfigMap, key: string, value: string): string | null {

@@ -17,7 +17,7 @@ import { nameOf } from './refusals.ts';
 import { list } from './query.ts';
 import type { State } from './state.ts';
 import type { Refusal } from './types.ts';
-import { levelOf } from './level.ts';
+import { storedLevelOf } from './level.ts';
 
 /** The quotas of a namespace, by name. */
 export const quotasIn = (state: State, namespace: string): readonly ResourceQuota[] =>
@@ -43,7 +43,7 @@ export function chargesFor(
       const ledger = ledgers.get(place) ?? opened(current(place));
       if (ledger === null) continue;
       ledgers.set(place, ledger);
-      const why = chargeAgain(ledger, { resource, before, now }, levelOf(state));
+      const why = chargeAgain(ledger, { resource, before, now }, storedLevelOf(state));
       if (why !== null) return { reason: 'Forbidden', key, message: `${nameOf(key)} is forbidden: ${why}` };
     }
   }

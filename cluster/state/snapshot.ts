@@ -24,7 +24,7 @@ import type { Contents, State } from './state.ts';
 import type { Change } from './types.ts';
 import { inUse, windowFrom, writtenFrom } from './windows.ts';
 import type { WrittenWindow } from './windows.ts';
-import { featureLevels, levelMismatch, thisRelease } from '../release.ts';
+import { featureLevels, dataMismatch, thisRelease } from '../release.ts';
 
 const chunkBytes = 256 * 1024;
 const newline = 10;
@@ -59,7 +59,7 @@ export const encodeState = (state: State): Uint8Array => joined([...encodeChunks
  */
 export function encodeChunks(state: State, json = jsonOnce): Generator<Uint8Array, void, void> {
   const { windows, digest, serviceCidr, level, levelIndex, usage } = contentsOf(state);
-  const debts = level >= featureLevels.release05 ? writtenDebts(usage.overdraft) : [];
+  const debts = level >= featureLevels.debts ? writtenDebts(usage.overdraft) : [];
   const head: Head = {
     format: formatAt(level), ...level === featureLevels.initial ? {} : { level, levelIndex },
     revision: state.revision, term: state.term, digest, serviceCidr,
@@ -141,7 +141,7 @@ function* readContents(bytes: Uint8Array, present?: State): Generator<void, Cont
     return { refusal: 'not a snapshot: its head is missing' };
   }
   const { level = featureLevels.initial, levelIndex = 0 } = head, format = formatAt(level);
-  const mismatch = levelMismatch(thisRelease, level);
+  const mismatch = dataMismatch(thisRelease, level);
   if (mismatch !== null) return { refusal: mismatch };
   if (head.format !== format) {
     const version = String(head.format);

@@ -10,7 +10,6 @@ import { resources } from '../objects/objects.ts';
 import type { Node, Pod } from '../objects/types.ts';
 import { contains } from '../objects/values/ipv4.ts';
 import type { AddressLoss } from '../protocol/workers.ts';
-import { supports } from '../state/level.ts';
 import { addressBookOf, addressesOf, heldAddressOf, routedSubnet } from '../state/network/pod-addresses.ts';
 import type { NodeAddresses } from '../state/network/pod-addresses.ts';
 import type { State } from '../state/state.ts';
@@ -24,11 +23,8 @@ export interface DatedLoss extends AddressLoss {
   readonly revision: Revision;
 }
 
-export const sendsLosses = (state: State): boolean => supports(state, 'address-losses');
-
 /** `changes` lead from `before` to `after`. */
 export function lossesBetween(before: State, after: State, changes: readonly Change[], failed: Failed): DatedLoss[] {
-  if (!sendsLosses(after)) return [];
   return changes.flatMap((change) => {
     const { resource } = splitKey(change.key);
     try {

@@ -78,8 +78,6 @@ export interface Update {
   readonly head: UpdateHead;
   readonly own: Iterable<Uint8Array>;
   readonly shared: Iterable<Uint8Array>;
-  /** Whether the worker reads compact heads, with the peers' health in a section of its own. */
-  readonly isCompact?: boolean;
 }
 
 export function* framesOf(session: string, sequence: number, update: Update): Generator<UpdateFrame, void, void> {
@@ -126,9 +124,9 @@ function* compactHeadChunks(head: UpdateHead): Generator<Uint8Array, void, void>
   yield* textChunks(`,${others.slice(1)}`);
 }
 
-function* piecesOf({ head, own, shared, isCompact }: Update): Generator<Piece, void, void> {
-  for (const data of isCompact ? compactHeadChunks(head) : jsonChunks(head)) yield { section: 'head', data };
-  for (const data of isCompact ? healthChunks(head.health) : []) yield { section: 'health', data };
+function* piecesOf({ head, own, shared }: Update): Generator<Piece, void, void> {
+  for (const data of compactHeadChunks(head)) yield { section: 'head', data };
+  for (const data of healthChunks(head.health)) yield { section: 'health', data };
   for (const data of own) yield { section: 'own', data };
   for (const data of shared) yield { section: 'shared', data };
 }

@@ -17,7 +17,7 @@ import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
 import { lossesBetween, mergeLosses } from './address-losses.ts';
 import type { DatedLoss } from './address-losses.ts';
-import { addressRecordOf, changedAddressRecords, changesAllRecords } from './address-records.ts';
+import { addressRecordOf, changedAddressRecords } from './address-records.ts';
 import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
 import type { Line } from './lines.ts';
@@ -116,10 +116,6 @@ export function createSharedFeed(
       }
     }
     for (const key of changedAddressRecords(former, contents, changes, failed)) keys.add(key);
-    // When a feature level changes the address records, don't let workers resume the feed from an earlier revision. A
-    // member notices a new level only with its next batch of changes, so a worker's previous member may not have sent
-    // it the new records.
-    if (changesAllRecords(former, contents)) resumableFrom = contents.revision;
     const losses = lossesBetween(former, contents, changes, failed);
     for (const loss of losses) log.push({ revision: contents.revision, loss });
     if (keys.size + losses.length > 0) append(keys, (key) => sharedObject(former, before, key));

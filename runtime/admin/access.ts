@@ -21,7 +21,6 @@ import { confine } from './confine.ts';
 import { textAt } from '../../cluster/objects/fields.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { ApiError } from '../../sdk/client.ts';
-import { levelSupports, neededLevel } from '../../cluster/features.ts';
 import {
   defaultPreviewTerms,
   previewHolderLabel,
@@ -30,7 +29,6 @@ import {
   termsError,
 } from '../../cluster/objects/records/previews.ts';
 import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
-import { askDeployFacts } from './deploy/surroundings.ts';
 
 export interface Grant {
   readonly name: string;
@@ -138,8 +136,6 @@ function completedTerms(
 
 /** The terms on the account let its holder open previews. Deploying to one also needs a look at the cluster. */
 async function allowPreviews(client: Client, name: string): Promise<void> {
-  const { level } = await askDeployFacts(client, 'default');
-  if (!levelSupports(level, 'previews')) throw new Error(`previews need ${neededLevel('previews')}`);
   await client.apply(observer);
   await client.apply(bindingOf(name, observer.metadata.name));
 }

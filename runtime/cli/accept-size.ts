@@ -2,7 +2,6 @@
 
 import type { PeerStatus } from '../../actors/peer/status.ts';
 import { acceptedSizeAnnotation, safeSize } from '../../cluster/objects/records/nodes/accepted-size.ts';
-import { levelSupports, neededLevel } from '../../cluster/features.ts';
 import { computer } from '../client/computer.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags, RawClient } from '../client/requests.ts';
@@ -25,10 +24,8 @@ export async function recordAcceptance(client: Pick<RawClient, 'json'>, isUndone
     await record(null);
     return 'Having fewer than three machines is reported as a problem again.';
   }
-  const { members, upgrade } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
+  const { members } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
   if (members.length >= safeSize) return `The cluster has ${members.length} members, so there is nothing to accept.`;
-  if (!levelSupports(upgrade?.level ?? 1, 'accepted-size'))
-    throw new Error(`accepting the cluster's size needs ${neededLevel('accepted-size')}`);
   await record(String(members.length));
   const risk =
     members.length === 1

@@ -17,7 +17,6 @@ import { nullIfMissing } from '../../sdk/client.ts';
 import type { ClientFlags, RawClient } from '../client/requests.ts';
 import { WrongCall } from './terminal/arguments.ts';
 import { ifPeerIsTooOld } from '../client/old-peers.ts';
-import { levelSupports, neededLevel } from '../../cluster/features.ts';
 
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
@@ -48,13 +47,6 @@ export function addNotify(program: Command): Command {
     .action(notify);
 }
 
-async function checkLevel(client: RawClient, { releases }: NotifyFlags): Promise<void> {
-  if (releases !== true) return;
-  const { upgrade } = await client.json<Partial<PeerStatus>>('GET', '/shoal/v1/status');
-  if (!levelSupports(upgrade?.level ?? 0, 'release-notices'))
-    throw new Error(`--releases needs ${neededLevel('release-notices')}`);
-}
-
 async function notify(url: string | undefined, flags: NotifyFlags): Promise<void> {
   const change = await changeOf(url, flags);
   const isChanged = Object.keys(change).length > 0;
@@ -66,7 +58,6 @@ async function notify(url: string | undefined, flags: NotifyFlags): Promise<void
     if (secret !== null) await client.json('DELETE', secretPath).catch(nullIfMissing);
     return console.log('Notifications are off.');
   }
-  await checkLevel(client, flags);
   const settings = { webhook: '', heartbeat: '', name: '', ...(secret && notifySettingsIn(secret)), ...change };
   const tested = receivers.filter((receiver) => settings[receiver] !== '' && (flags.test || receiver in change));
   if (flags.test && tested.length === 0) throw new Error('there is nothing to test; run `shoal notify URL` first');

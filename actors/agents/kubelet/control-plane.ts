@@ -6,14 +6,13 @@ import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { controlPlaneLabel, isWorkerNode } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { levelIndexOf, supports } from '../../../cluster/state/level.ts';
+import { levelIndexOf } from '../../../cluster/state/level.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { awaitedNodes, restoreMarkKey } from '../../../cluster/state/backups/restore.ts';
 import type { AwaitedNode } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 
 export function membersAreControlPlane(state: State): boolean {
-  if (!supports(state, 'control-plane-label')) return false;
   const members = list<Node>(state, resources.nodes).filter((node) => owningPeer(node) && !isWorkerNode(node));
   if (members.length > 0) return members.every(({ metadata }) => metadata.labels?.[controlPlaneLabel] !== undefined);
   if (get(state, restoreMarkKey) !== null) {

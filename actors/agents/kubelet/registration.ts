@@ -18,7 +18,6 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
-import { upgradeAnnotations } from '../../../cluster/objects/records/nodes/node-release.ts';
 import { pausedAnnotation } from '../../../cluster/objects/records/nodes/node-pause.ts';
 import { controlPlaneLabel, isWorkerNode, workerLabel } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
@@ -120,7 +119,7 @@ function registrationOp(services: PeerServices, stored: Node | null, own: readon
     metadata: {
       ...stored.metadata,
       labels: { ...keptLabels, ...labels },
-      annotations: { ...keptAnnotations, ...upgradeAnnotations(stored), ...annotations },
+      annotations: { ...keptAnnotations, ...annotations },
     },
     status: { ...stored.status, ...status },
   };

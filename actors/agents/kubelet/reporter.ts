@@ -11,7 +11,6 @@ import type { Node, Pod, PodStatus } from '../../../cluster/objects/types.ts';
 import { objectKey, uid as asUid } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
@@ -124,7 +123,6 @@ function newStatus(services: PeerServices, view: PodView, stored: Pod): PodStatu
   const status = keepingDoubt(services, stored, podStatus(view, stored, {
     time: { nowMs: services.nowMs(), wallMs: services.wallMs() },
     hostIP: services.self.hostIP, scheme: runtimeOf(services.self.nodeInfo) ?? 'shoal',
-    reportsUsers: supports(services.state(), 'container-users'),
   }));
   return sameContent(status, stored.status) ? null : status;
 }

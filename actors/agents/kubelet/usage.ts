@@ -10,7 +10,6 @@ import { limits } from '../../../cluster/limits.ts';
 import type { NodeUsage, PodUsage, RuntimeUsage, Usage, UsageCounters } from '../../../cluster/usage.ts';
 import type { PodContext } from '../pod/context.ts';
 import type { MemoryTracker } from '../pressure/memory-tracker.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 
 /** Null: the runtime did not tell. */
@@ -53,7 +52,7 @@ export function createUsageMeter(
 
   function withMemory(usage: NodeUsage): NodeUsage {
     const memory = tracker?.figures();
-    return memory !== undefined && supports(services.state(), 'memory-figures') ? { ...usage, memory } : usage;
+    return memory === undefined ? usage : { ...usage, memory };
   }
 
   function tell(usage: NodeUsage | null): void {

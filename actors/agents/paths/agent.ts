@@ -10,7 +10,6 @@ import { resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/network/path-report.ts';
 import type { BrokenPath, PathReport } from '../../../cluster/objects/network/path-report.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createSingleWriter } from '../../core/single-writer.ts';
 import type { Agent, Reachability } from '../agent.ts';
@@ -58,7 +57,6 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     const next = (): void => {
       timer = services.clock.setTimeout(runRound, Math.max(0, dueMs - services.nowMs()), 'routine');
     };
-    if (!supports(services.state(), 'path-probes')) return next();
     tracker.probe((heard) => {
       const node = ownNode(services);
       rounds.all += 1;

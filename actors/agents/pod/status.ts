@@ -41,8 +41,6 @@ export interface StatusPlace {
   readonly hostIP: string;
   /** Before a container's id in `containerID`: docker, process, … */
   readonly scheme: string;
-  /** The cluster's feature level allows a container's `user`. */
-  readonly reportsUsers?: boolean;
 }
 
 /** `stored`: the pod as it is in the state now. */
@@ -94,7 +92,7 @@ function containerStatus(view: PodView, container: Container, pod: Pod, place: S
     ...role === 'ephemeral' ? {} : { started, resources: actualResources(facts, container) },
     ...allocatedResources === undefined ? {} : { allocatedResources },
     ...mountStatuses(container, view.recursesReadOnly === true),
-    ...place.reportsUsers === true && userStatus(last, containerID, stored),
+    ...userStatus(last, containerID, stored),
     restartCount: Math.min(last?.fact.attempt ?? Math.max(0, attempts - 1), int32Max), state, lastState,
   };
 }

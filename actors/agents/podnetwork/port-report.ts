@@ -1,7 +1,6 @@
 // Publishes the ports that this node's host programs listen on. The load balancer and the other nodes leave them alone.
 
 import { listeningPortsAnnotation } from '../../../cluster/objects/network/node-ports.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createSingleWriter } from '../../core/single-writer.ts';
 import { annotateOp, ownNode } from '../own-node.ts';
@@ -10,7 +9,6 @@ import { annotateOp, ownNode } from '../own-node.ts';
 export function createPortReport(services: PeerServices): (ports: readonly string[]) => void {
   const write = createSingleWriter((ops, done) => services.submit(ops, null, done));
   return (ports) => {
-    if (!supports(services.state(), 'port-guards')) return;
     write(() => annotateOp(ownNode(services), listeningPortsAnnotation, ports.join(',')));
   };
 }

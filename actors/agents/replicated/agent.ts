@@ -8,7 +8,6 @@ import { storageNodes, volumeRecords } from '../../../cluster/objects/records/vo
 import type { VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { isReplicatedClaim, recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -43,7 +42,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
       if (involves(record, node)) wake(record.metadata.name, true);
     }
     reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
-    if (!hasEngine || !supports(services.state(), 'replicated-volumes')) return;
+    if (!hasEngine) return;
     callEngine(services, { call: 'list' }, (reply) => {
       if (started && reply.ok) for (const volume of reply.volumes ?? []) wake(volume);
     });
@@ -68,7 +67,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
 
   function reviewUse(claims: readonly PersistentVolumeClaim[]): void {
     const state = services.state();
-    if (capacity !== null || !supports(state, 'replicated-volumes')) return;
+    if (capacity !== null) return;
     // A worker sees no other node's claims, but it sees that the others report their space.
     const isInUse = state.objects.count(volumeRecords) > 0 || state.objects.count(storageNodes) > 0;
     if (isInUse || claims.some((claim) => isReplicatedClaim(state, claim))) startReports();

@@ -209,7 +209,7 @@ function tickTasks({ ticks }: Memory, { epoch, writes }: WriterStatus): readonly
 }
 
 function deviceTasks(
-  { memory: { device }, status: { front, writer }, checksWrites, readsLocally }: View,
+  { memory: { device }, status: { front, writer } }: View,
   record: VolumeRecord,
   attachment: Attachment,
 ): readonly Task[] {
@@ -236,14 +236,14 @@ function deviceTasks(
   if (writer === null || front?.path) return [];
   if (front === null) {
     const writeThrough = writesThrough(attachment);
-    return step({ call: 'start-front', attachment: attachment.id, writeThrough, forOlderWriters: !readsLocally });
+    return step({ call: 'start-front', attachment: attachment.id, writeThrough });
   }
   const check = { isForced: Boolean(record.damage), repair: record.repair ?? null };
   if (record.formattedBytes > 0) {
     return step({
       call: 'mount',
       grow: record.formattedBytes < record.sizeBytes,
-      ...(checksWrites && { check }),
+      check,
       ...(attachment.skipsDataJournal === true && { skipsDataJournal: true }),
     });
   }

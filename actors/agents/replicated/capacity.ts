@@ -9,7 +9,6 @@ import { storageNodeKey, storageNodes } from '../../../cluster/objects/records/v
 import type { CopyFile, StorageNode } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
 import { isInUse } from '../../../cluster/state/volumes/leftovers.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -39,10 +38,10 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
   const actor = startRoot(capacityMachine, { id: 'replicated-capacity', clock: services.clock, input: { sync } });
 
   function report(reply: StorageReply, leftovers: readonly CopyFile[] | null, done: (ok: boolean) => void): void {
-    const flushUs = reply.ok && supports(services.state(), 'write-through') ? reply.flushUs : undefined;
+    const flushUs = reply.ok ? reply.flushUs : undefined;
     const state = services.state(),
       known = get<StorageNode>(state, storageNodeKey(name));
-    const runsOldQemu = reply.ok && reply.runsOldQemu === true && supports(state, 'qemu-upgrades');
+    const runsOldQemu = reply.ok && reply.runsOldQemu === true;
     const hasQemuChanged = runsOldQemu !== (known?.runsOldQemu ?? false);
     const found = {
       ...(reply.ok ? { problem: null, freeBytes: reply.freeBytes ?? 0 } : { problem: reply.message, freeBytes: 0 }),
@@ -69,9 +68,8 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
   return { measure: () => actor.send({ type: 'changed' }), stop: () => actor.stop() };
 }
 
-/** Finds the copies' files that no volume uses. Null if they can't be listed, or not reported yet. */
+/** Finds the copies' files that no volume uses. Null if they can't be listed. */
 export function findLeftovers(services: PeerServices, done: (files: readonly CopyFile[] | null) => void): void {
-  if (!supports(services.state(), 'volume-use')) return done(null);
   callEngine(services, { call: 'list-copies' }, (reply) => {
     if (!reply.ok) return done(null);
     const unused = (reply.files ?? []).filter((file) => !isInUse(services.state(), services.self.name, file));

@@ -13,9 +13,6 @@ export interface VolumeEffects {
   readonly node: string;
   record(): VolumeRecord | null;
   nowMs(): number;
-  checksWrites(): boolean;
-  readsLocally(): boolean;
-  reportsAmounts(): boolean;
   /** Ends with `answered` or `unanswered`. */
   askEngine(): void;
   /** Ends with `ended`. */
@@ -53,15 +50,7 @@ export const nodeVolumeMachine = setup({
     act: enqueueActions(({ context: { effects, agenda }, event, enqueue }) => {
       assertEvent(event, 'answered');
       const record = effects.record();
-      const decided = review(agenda, {
-        node: effects.node,
-        record,
-        status: event.status,
-        nowMs: effects.nowMs(),
-        checksWrites: effects.checksWrites(),
-        readsLocally: effects.readsLocally(),
-        reportsAmounts: effects.reportsAmounts(),
-      });
+      const decided = review(agenda, { node: effects.node, record, status: event.status, nowMs: effects.nowMs() });
       if (decided === null) return enqueue.raise({ type: 'gone' });
       enqueue.assign({ agenda: decided.agenda, restMs: decided.restMs });
       if (record !== null && decided.reported !== null) enqueue.raise({ type: 'news', record, next: decided.reported });

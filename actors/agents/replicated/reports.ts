@@ -71,7 +71,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     held.every((mark) => known.includes(mark)) &&
     known.every((mark) => held.includes(mark) || !needed.includes(checkpointMark(mark)));
   const isOutgrown = record.primary === copy.node && store !== null && wantsCheckpoint(record, store, view.memory);
-  const progress = (store?.progress ?? []).map((each) => inSteps(view, copy, each));
+  const progress = (store?.progress ?? []).map((each) => inSteps(copy, each));
   return {
     store: store && {
       run: store.run,
@@ -142,17 +142,17 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     ...(roundTripUs !== undefined && { roundTripUs }),
     ...(front?.writeThroughProblem && { writeThroughProblem: front.writeThroughProblem }),
     ...(isStalled(view) && { isStalled: true }),
-    ...(view.checksWrites && device.isDamaged === true && { isDamaged: true }),
+    ...(device.isDamaged === true && { isDamaged: true }),
     ...silentField(view, record, known?.silent),
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),
   };
 }
 
 /** Each change is a write to the log, so the amount changes only with the rounded percentage. */
-function inSteps({ reportsAmounts }: View, { report }: Copy, { target, percent: exact, amount }: Progress): Progress {
+function inSteps({ report }: Copy, { target, percent: exact, amount }: Progress): Progress {
   const step = replicatedLimits.progressStepPercent;
   const percent = Math.floor(exact / step) * step;
-  if (!reportsAmounts || amount === undefined) return { target, percent };
+  if (amount === undefined) return { target, percent };
   const known = report?.progress?.find((each) => each.target === target && each.percent === percent);
   return known?.amount?.totalBytes === amount.totalBytes ? known : { target, percent, amount };
 }

@@ -32,12 +32,6 @@ export interface View {
   readonly status: StorageStatus;
   readonly memory: Memory;
   readonly nowMs: number;
-  /** The cluster's feature level allows reports of stalls, damage and silent stores. */
-  readonly checksWrites: boolean;
-  /** The cluster's feature level rules out writers that can't serve local reads. */
-  readonly readsLocally: boolean;
-  /** The cluster's feature level lets a transfer report its bytes and the time left. */
-  readonly reportsAmounts: boolean;
 }
 
 /** Lost when the peer restarts, and after a throw. Every entry names the session, epoch or attachment that it is about. */

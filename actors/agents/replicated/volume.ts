@@ -4,7 +4,6 @@ import { updateOp } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { volumeKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { startRoot } from '../../core/root.ts';
@@ -51,9 +50,6 @@ function startVolume(
     node: services.self.name,
     record: () => recordOf(services.state(), volume),
     nowMs: services.nowMs,
-    checksWrites: () => supports(services.state(), 'write-checks'),
-    readsLocally: () => supports(services.state(), 'local-reads'),
-    reportsAmounts: () => supports(services.state(), 'copy-estimates'),
     finished: listener.finished,
     askEngine: () =>
       callEngine(services, { call: 'status', volume }, (reply) =>

@@ -8,8 +8,8 @@ import { attachmentHere, copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
 
 export function writeCheckTasks(view: View): readonly Task[] {
-  const { record, checksWrites } = view;
-  return record === null || !checksWrites ? [] : [...proofTasks(view, record), ...greetingTasks(view, record)];
+  const { record } = view;
+  return record === null ? [] : [...proofTasks(view, record), ...greetingTasks(view, record)];
 }
 
 /** A tick is a durable write to every copy's disk that leaves the file system alone. */
@@ -56,8 +56,8 @@ export function withWriteObservations(view: View): Memory {
   };
 }
 
-export const isStalled = ({ checksWrites, memory: { waitingSinceMs }, nowMs }: View): boolean =>
-  checksWrites && waitingSinceMs !== null && nowMs - waitingSinceMs >= replicatedLimits.stallReportMs;
+export const isStalled = ({ memory: { waitingSinceMs }, nowMs }: View): boolean =>
+  waitingSinceMs !== null && nowMs - waitingSinceMs >= replicatedLimits.stallReportMs;
 
 /** The field for a report. What was `known` stands until every store has been tried. */
 export function silentField(

@@ -8,7 +8,6 @@ import {
   reachedLimitsOn,
 } from '../../../cluster/objects/records/nodes/reached-limits.ts';
 import type { ReachedLimit } from '../../../cluster/objects/records/nodes/reached-limits.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { createSingleWriter } from '../../core/single-writer.ts';
 import { annotateOp, currentOwnNode, ownNode } from '../own-node.ts';
@@ -37,8 +36,6 @@ export function createLimitReports(services: PeerServices): LimitReports {
   }
 
   function annotate(key: string, value: string | undefined): void {
-    // A member of an earlier release refuses an annotation of a worker that it doesn't know.
-    if (services.self.isWorker === true && !supports(services.state(), 'reached-limits')) return;
     write(() => annotateOp(currentOwnNode(services), key, value));
   }
 

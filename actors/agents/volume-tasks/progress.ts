@@ -5,7 +5,6 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { updateOp } from '../../../cluster/objects/objects.ts';
 import { volumeTasks, withoutProgress } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { PeerServices } from '../../core/services.ts';
 
 /** `latest` gives the task while it belongs to this attempt. Returns the function that stops the reports. */
@@ -19,7 +18,7 @@ export function reportProgress(services: PeerServices, session: () => number, la
     intervalMs = Math.min(progressMsMax, intervalMs + progressMsMin / 10);
     timer = clock.setTimeout(report, intervalMs);
     const task = latest();
-    if (task === null || !supports(services.state(), 'task-progress')) return;
+    if (task === null) return;
     const progress = host?.ports.volumeTasks?.progress?.(session()) ?? null;
     if (sameContent(progress, task.progress ?? null)) return;
     const next = progress === null ? withoutProgress(task) : { ...task, progress };

@@ -25,8 +25,6 @@ import type {
 } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
-import { supports } from '../../../cluster/state/level.ts';
-import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -154,7 +152,7 @@ export const capture: Step = (attempt, answer) => {
 
 function mayLast({ services, job }: Attempt): boolean {
   const attachment = recordOf(services.state(), job.handle)?.attachment;
-  return attachment ? attachment.hasLastingSnapshots === true : supports(services.state(), 'lasting-snapshots');
+  return !attachment || attachment.hasLastingSnapshots === true;
 }
 
 export const finishSnapshot: Step = (attempt, answer) => call(attempt, { call: 'finish-snapshot' }, answer);
@@ -211,21 +209,20 @@ const update = (task: Task, next: Task): Op[] => [updateOp(volumeTasks, task, wi
  * that a retry can't take a snapshot after the post hooks have run. So does one that is past its instant. What an earlier
  * attempt had reached in a joint snapshot went with its session.
  */
-const claimed: Change = (task, { self, state }) => {
+const claimed: Change = (task, { self }) => {
   const isFinal = task.action === 'backup' && (task.hasHooks === true || isPastInstant(task));
   const phase = task.phase === 'uploading' && !isFinal ? 'running' : task.phase;
   const { reached: _, ...fresh } = task as BackupTask;
   return update(task, {
     ...fresh,
-    ...(repeatsPrecopy(task, state()) && { precopy: 'wanted' }),
+    ...(repeatsPrecopy(task) && { precopy: 'wanted' }),
     phase,
     node: self.name,
     attempts: task.attempts + 1,
   });
 };
 
-const repeatsPrecopy = (task: Task, state: State): boolean =>
-  announcesEachPrecopy(task) && task.precopy === 'done' && supports(state, 'repeated-precopies');
+const repeatsPrecopy = (task: Task): boolean => announcesEachPrecopy(task) && task.precopy === 'done';
 
 /** The leader may have given up the joint snapshot meanwhile. */
 const withReached = (task: Task, reached: JointProgress): Task =>
@@ -262,12 +259,11 @@ export const saved =
 /** A restore never gives up, because its pods can't start without it. */
 export const failed =
   (problem: string, { lacksRoom, lacksRestic }: Shortages = {}): Change =>
-  (task, { self, state, wallMs }) => {
+  (task, { self, wallMs }) => {
     const message = `on node ${self.name}: ${problem}`;
-    const mayRecord = supports(state(), 'task-shortages');
     if (task.action !== 'restore')
-      return update(task, { ...finished(task, message, wallMs()), ...(lacksRestic && mayRecord && { lacksRestic }) });
-    return update(task, { ...task, message, ...(lacksRoom && mayRecord && { lacksRoom }) });
+      return update(task, { ...finished(task, message, wallMs()), ...(lacksRestic && { lacksRestic }) });
+    return update(task, { ...task, message, ...(lacksRoom && { lacksRoom }) });
   };
 
 export const restored: Change = (task, services) => {

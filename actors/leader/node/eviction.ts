@@ -27,8 +27,6 @@ import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts
 import {
   evictedForTaint, isReplaceable, isReplaced, isRestarting, replacedCondition,
 } from '../../../cluster/objects/records/applications/outages.ts';
-import { featureLevels } from '../../../cluster/release.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
 import { timingsKey, timingsOf } from '../../../cluster/state/nodes/timings.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { noteOf } from '../controllers/pod-creation.ts';
@@ -137,7 +135,7 @@ export function evict(
 /** Whether the pod is only leaving because of Shoal's short default toleration of a silent node. */
 function isKeptUntilReplaced(state: State, pod: Pod, taints: readonly Taint[]): boolean {
   // A leader of an earlier release would count the pod, and delete its replacement.
-  if (levelOf(state) < featureLevels.release05 || !replacesFirst(timingsOf(state))) return false;
+  if (!replacesFirst(timingsOf(state))) return false;
   if (!isReplaceable(pod) || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
   const defaults = defaultTolerationsOf(state, pod);
   const own = pod.spec.tolerations?.filter((toleration) => !defaults.includes(toleration));

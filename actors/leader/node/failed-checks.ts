@@ -7,7 +7,6 @@ import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
 import { isReplaceable } from '../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { timingsOf } from '../../../cluster/state/nodes/timings.ts';
@@ -42,8 +41,7 @@ export function podsInDoubt(state: State, node: Node): readonly Pod[] {
   const failed = failedChecksOf(node);
   const mayBeDead = failed.includes('engine') || failed.includes('network');
   if (!mayBeDead && !failed.includes('disk')) return [];
-  // A kubelet of an earlier release would mark them ready again at once.
-  if (!supports(state, 'node-health') || areMostNodesDown(state)) return [];
+  if (areMostNodesDown(state)) return [];
   // The replicas of a database aren't interchangeable, and its volume may be on a disk that works.
   return podsOnNode(state, node.metadata.name).filter(
     (pod) => (mayBeDead || isReplaceable(pod)) && hasReadyReplicaElsewhere(state, pod),

@@ -21,13 +21,11 @@ import {
   newFenceLease,
 } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
-import { releaseOfNode } from '../../../cluster/objects/records/nodes/node-release.ts';
 import { createOp, deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { KubeObject, Lease, Node, Pod } from '../../../cluster/objects/types.ts';
 import { leaseTermsOf } from '../../../cluster/state/nodes/fencing.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { mobilityOf } from '../../../cluster/state/mobility.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -64,8 +62,6 @@ export function createFencingController(
     if (node !== null && isReadyNode(node)) return nothing;
     // Nothing stops a run whose node can't fence it.
     if (isWaivedLease(lease)) return nothing;
-    // The node may have been rolled back since it took the lease, and run the pod unguarded.
-    if (!supports(state, 'fencing') && releaseOfNode(node) !== null) return nothing;
     const stays = node !== null && !isTerminating(pod) && !failsOver(pod);
     if (stays && !hidesNodeLoss(pod)) return nothing;
     if (leftMs > 0) return { steps: [], requeueAfterMs: leftMs };

@@ -10,7 +10,6 @@ import { fenceLeaseKey } from '../../../cluster/objects/records/nodes/fencing.ts
 import { isReplaceable } from '../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { findController } from '../../../cluster/state/applications/applications.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { learnedPeakOf } from '../../../cluster/state/memory-estimates.ts';
 import { dependents, get } from '../../../cluster/state/query.ts';
 import { eachPodControlledBy, isReplica, neededReplicas } from '../../../cluster/state/applications/replicas.ts';
@@ -24,7 +23,7 @@ import { serversIn } from '../../../cluster/state/nodes/servers.ts';
  * down.
  */
 export function isReplacedAnyway(state: State, pod: Pod): boolean {
-  if (!supports(state, 'replace-first') || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
+  if (get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
   return isLastReplica(state, pod) && serversIn(state).some(isReadyNode);
 }
 

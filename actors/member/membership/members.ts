@@ -29,12 +29,11 @@ import { granted, isGranted, wishOf } from './wishes.ts';
 import type { Wish } from './wishes.ts';
 import { tooSmallToJoin } from '../../../cluster/state/capacity.ts';
 import { budgetInNonce, levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
-import { levelOf, supports } from '../../../cluster/state/level.ts';
+import { isOpening, levelOf } from '../../../cluster/state/level.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
 import { createActivation } from './activation.ts';
 import type { LevelMessage } from './activation.ts';
 import { promotionToken, workerObstacle, workerTokenRefusal } from './worker-joins.ts';
-import { neededLevel } from '../../../cluster/features.ts';
 
 export interface Members {
   /** The membership in force changed. */
@@ -95,6 +94,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   /** On the leader: proposes the next step, if there is one and none is under way. */
   function review(): void {
     if (!leads() || !committed) return;
+    if (isOpening(core.state) && activation.agreed(members) !== null) return raiseLevel();
     const live = new Set(spread.live());
     const caughtUp: CaughtUp = new Map(members.map(({ id }) => [id, fitFrom(id)] as const));
     for (const wish of wishes.current()) {
@@ -263,9 +263,6 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
     const mismatch = levelMismatch(levelsInNonce(nonce), levelOf(core.state))
       ?? workerObstacle(core.state, peer, name, door.guests.get(peer)?.tokenId ?? '');
     if (mismatch !== null) return openDoor({ type: 'refuse', peer, retry: false, reason: mismatch });
-    if (witness && !supports(core.state, 'witnesses')) {
-      return openDoor({ type: 'refuse', peer, retry: false, reason: `a witness needs ${neededLevel('witnesses')}` });
-    }
     if (members.some((member) => member.name === name && member.id !== peer)) {
       return openDoor({
         type: 'refuse', peer, retry: false,

@@ -19,9 +19,8 @@ import { encodeCommand } from '../../../cluster/wire.ts';
 import type { SubmitOutcome } from '../../core/services.ts';
 import type { Core } from '../../core/core.ts';
 import { contain } from '../../core/supervisor.ts';
+import { isOpening } from '../../../cluster/state/level.ts';
 import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
-import { featureLevels } from '../../../cluster/release.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
 
 interface Pending {
   readonly id: CommandId;
@@ -73,6 +72,9 @@ export interface CommandHooks {
   unreachable(): readonly string[];
 }
 
+const opening: SubmitOutcome = { ok: false, refusal: { reason: 'Unavailable',
+  message: 'the cluster is opening the data of an old release; it takes writes once most voters run this one' } };
+
 export function createCommands(core: Core, hooks: CommandHooks): Commands {
   const pending = new Map<number, Pending>();
   /** The run that commands are numbered in: the latest that the state knows of this peer, or a later one. */
@@ -102,13 +104,17 @@ export function createCommands(core: Core, hooks: CommandHooks): Commands {
       core.defer(() => done(noLeader()));
       return;
     }
+    if (isOpening(core.state)) {
+      core.defer(() => done(opening));
+      return;
+    }
     if (hooks.isFull() && ops.some(({ op }) => op === 'create')) {
       core.defer(() => done(full));
       return;
     }
     const id = nextId();
     const command: Command = fence !== null ? { id, fence, ops }
-      : account === undefined || levelOf(core.state) < featureLevels.release05 ? { id, ops }
+      : account === undefined ? { id, ops }
         : { id, account: account.slice(0, budgetLimits.accountLengthMax), ops };
     const data = encode(projectFence === undefined ? command : { ...command, projectFence });
     if (data === null) {

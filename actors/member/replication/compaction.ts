@@ -15,7 +15,7 @@ import { stateBytes, stateBytesMax, stateLimit } from '../../../cluster/state/ca
 import { encodeChunks } from '../../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { Core } from '../../core/core.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
+import { storedLevelOf } from '../../../cluster/state/level.ts';
 
 export interface Compaction {
   applied(entry: Entry): void;
@@ -39,14 +39,14 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   let entries = entriesHeld, bytes = 0, lastBytes = 0;
   /** The snapshot under way; another one, or none, takes its place when the state is replaced. */
   let under: SnapshotMeta | null = null;
-  let savedLevel = levelOf(core.state);
+  let savedLevel = storedLevelOf(core.state);
 
-  const bytesMax = (): number => stateBytesMax(levelOf(core.state), core.config.heapBytesMax);
+  const bytesMax = (): number => stateBytesMax(core.config.heapBytesMax);
 
   function due(): boolean {
     if (under !== null) return false;
     // The snapshot tells an older release why it can't open this directory any more.
-    if (core.config.release !== undefined && levelOf(core.state) > savedLevel) return true;
+    if (core.config.release !== undefined && storedLevelOf(core.state) > savedLevel) return true;
     // Near its end, how large it is has to be known better.
     if (lastBytes + bytes >= bytesMax() && bytes >= limits.logBytesBeforeSnapshot) return true;
     if (bytes < Math.min(lastBytes, stateBytes(core.state))) return false;
@@ -56,7 +56,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
   function begin(): void {
     const of = meta(), chunks = core.once.pieces(contentsOf(core.state), () => encodeChunks(core.state, core.once.json));
     under = of;
-    savedLevel = levelOf(core.state);
+    savedLevel = storedLevelOf(core.state);
     entries = 0;
     bytes = 0;
     lastBytes = 0;
@@ -85,7 +85,7 @@ export function createCompaction(core: Core, entriesHeld: number, meta: () => Sn
       entries = 0;
       bytes = 0;
       lastBytes = size;
-      savedLevel = levelOf(core.state);
+      savedLevel = storedLevelOf(core.state);
     },
     isFull: () => Math.min(lastBytes, stateBytes(core.state)) >= bytesMax() && stateLimit(core.state) === null,
   };

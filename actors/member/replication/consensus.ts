@@ -38,8 +38,8 @@ import { traceLeaderChanges } from './leader-changes.ts';
 import { createWriteTimes } from './write-times.ts';
 import { createSnapshots } from './snapshots.ts';
 import type { Snapshot } from './snapshots.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
-import { featureLevels, levelMismatch } from '../../../cluster/release.ts';
+import { storedLevelOf } from '../../../cluster/state/level.ts';
+import { assumedLevel, dataMismatch } from '../../../cluster/release.ts';
 import { levelSetBy } from '../../../cluster/wire.ts';
 import { releaseOf } from '../../core/core.ts';
 
@@ -158,7 +158,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       }
       const next = inbox.shift();
       if (next === undefined) break;
-      log.logsChanges = levelOf(core.state) >= featureLevels.nodeHealth;
+      log.logsChanges = storedLevelOf(core.state) >= assumedLevel;
       effects = step(log, next.event, core.routineNow());
       batch = next.batch;
     }
@@ -242,7 +242,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
 
   /** Stops the peer if it doesn't know the rules of this feature level. */
   function stopsAt(level: number): boolean {
-    const mismatch = levelMismatch(releaseOf(core), level);
+    const mismatch = dataMismatch(releaseOf(core), level);
     if (mismatch === null) return false;
     broken = true;
     hooks.failed(mismatch);
@@ -276,7 +276,7 @@ export function createConsensus(core: Core, recovery: LogRecovery, hooks: Consen
       hooks.failed(`a snapshot at index ${meta.index} can't be read: ${next.refusal}; nothing was changed`);
       return;
     }
-    if (stopsAt(levelOf(next))) return;
+    if (stopsAt(storedLevelOf(next))) return;
     assert(next.revision as number === meta.index, `snapshot of ${meta.index} holds ${next.revision}`);
     const before = core.state;
     if (next.revision <= before.revision) return;

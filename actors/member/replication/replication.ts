@@ -43,7 +43,6 @@ import { createWitnessLinks } from './witness-links.ts';
 import type { WitnessLinks } from './witness-links.ts';
 import { codeOf } from '../../../cluster/protocol/old-peers.ts';
 import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
-import { supports } from '../../../cluster/state/level.ts';
 
 export type ReplicationMessage = Extract<
   PeerMessage,
@@ -294,8 +293,8 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
   /** `to` is null for this peer's own commands. With `why`, the refusal is final. */
   function refuse(to: PeerId | null, ids: readonly CommandId[], why?: NoRoom): void {
     if (to === null) return why === undefined ? commands.notAppended(ids) : commands.refused(ids, why);
-    const coded = supports(core.state, 'refusal-codes') && { code: why?.code ?? ('Retry' as const) };
-    send(to, { kind: 'not-appended', ids, reason: why?.message ?? 'not the leader', leader: view.leader, ...coded });
+    const code = why?.code ?? 'Retry';
+    send(to, { kind: 'not-appended', ids, reason: why?.message ?? 'not the leader', leader: view.leader, code });
   }
 
   function receive(from: PeerId, message: ReplicationMessage): void {

@@ -6,7 +6,6 @@ import { newDistribution, observe } from '../../../cluster/metrics.ts';
 import type { Family } from '../../../cluster/metrics.ts';
 import type { GossipMessage } from '../../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { Core } from '../../core/core.ts';
 import { createClockSkew } from './clock-skew.ts';
 import type { ClockSkew } from './clock-skew.ts';
@@ -33,7 +32,7 @@ export function createRoundTrips(core: Core): RoundTrips {
       const { type, sequence } = message;
       // A repeated ping keeps the first one's time, because the ack may answer either.
       if (type === 'ping' && pings.get(to)?.sequence !== sequence) pings.set(to, { sequence, sentMs: core.now() });
-      return type === 'ack' && supports(core.state, 'node-health') ? { ...message, wallMs: wallMs() } : message;
+      return type === 'ack' ? { ...message, wallMs: wallMs() } : message;
     },
     received(from, message) {
       const ping = pings.get(from);

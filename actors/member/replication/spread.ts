@@ -24,8 +24,6 @@ import type { NodeCheck } from '../../../cluster/objects/records/nodes/node-chec
 import { checksIn } from '../../../cluster/protocol/old-peers.ts';
 import type { Entry, LogEvent, LogMember } from '../../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../../cluster/messages.ts';
-import { featureLevels } from '../../../cluster/release.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
 import { encodeFeed } from '../../../cluster/wire.ts';
 import type { Consensus, RoleView } from './consensus.ts';
 import type { Core } from '../../core/core.ts';
@@ -172,7 +170,7 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
   }
 
   /** Nobody but the leader answers a member that was removed, so it gets its last entries by the feed. */
-  const mayAnnounce = (): boolean => levelOf(core.state) >= featureLevels.nodeHealth && !hooks.departing();
+  const mayAnnounce = (): boolean => !hooks.departing();
 
   function reviewPublishing(): void {
     const wanted = view !== null && view.role === 'leader' && view.ready
@@ -213,7 +211,6 @@ export function createSpread(core: Core, consensus: Consensus, hooks: SpreadHook
       furthest: membership.furthest,
       live: () => liveMembers(membership),
       entriesFrom: (first, bytesMax) => consensus.entriesFrom(first, bytesMax),
-      saysPreparing: levelOf(core.state) >= featureLevels.nodeHealth,
       snapshotNow: () => consensus.snapshotNow(),
     };
   }

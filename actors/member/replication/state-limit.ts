@@ -3,7 +3,6 @@
 import type { Term } from '../../../cluster/ids.ts';
 import { budgetLimits } from '../../../cluster/limits/budget.ts';
 import { budgetOfNode, nextLimit, stateLimit, stateLimitOp } from '../../../cluster/state/capacity.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
@@ -24,7 +23,7 @@ export function keepStateLimit(
   function review(): void {
     if (leading === null || own === undefined) return;
     core.arm('state-limit', budgetLimits.reviewMs, review);
-    if (supports(core.state, 'state-limit')) write(() => limitOp(own));
+    write(() => limitOp(own));
   }
 
   function limitOp(ownBudget: number): Op | null {

@@ -2,12 +2,10 @@
 // earlier one also stops requests that write nothing to the log, and keeps revoked writes away from webhooks.
 
 import { everyValue } from '../../../cluster/api/model/query.ts';
-import { neededLevel } from '../../../cluster/features.ts';
-import { fencedOff, fenceParameter, parseFence, choresScope } from '../../../cluster/protocol/project-fence.ts';
+import { fencedOff, fenceParameter, parseFence } from '../../../cluster/protocol/project-fence.ts';
 import type { ApiRequest, ApiResponse } from '../../../cluster/protocol/request.ts';
 import { badRequest, isProblem, problem, problemResponse } from '../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../cluster/protocol/status.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { fenceRefusal } from '../../../cluster/state/projects/project-fence.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { Core } from '../../core/core.ts';
@@ -28,8 +26,6 @@ export function admitFenced(
   if (isProblem(fence)) return done(fence);
 
   const judge = (): ApiRequest | Problem => {
-    const feature = fence.namespace === choresScope ? 'chores' : 'project-fences';
-    if (!supports(core.state, feature)) return badRequest(`${fenceParameter} needs ${neededLevel(feature)}`);
     const refusal = fenceRefusal(contentsOf(core.state), fence);
     return refusal === null ? { ...request, projectFence: fence } : fencedOff(refusal.message);
   };

@@ -43,7 +43,7 @@ export function metricsPage(core: Core, { status, requests, runtime, workers }: 
     single('shoal_feature_level_supported', 'gauge', 'The highest level this peer supports.', releaseOf(core).maxLevel),
     single('shoal_state_bytes', 'gauge', "The size of the cluster's state.", stateBytes(core.state)),
     single('shoal_state_limit_bytes', 'gauge', 'The size from which the state refuses growth.',
-      stateLimit(core.state) ?? stateBytesMax(levelOf(core.state), core.config.heapBytesMax)),
+      stateLimit(core.state) ?? stateBytesMax(core.config.heapBytesMax)),
     ...from('volumes', () => volumeMetrics(core.state)),
     ...core.failures.families(),
     ...core.config.metrics?.() ?? [],

@@ -13,8 +13,8 @@ import { createOp, newborn, resources } from '../../../cluster/objects/objects.t
 import type { Node, Secret } from '../../../cluster/objects/types.ts';
 import { workerRecords } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { DoorMessage } from '../../../cluster/protocol/workers.ts';
-import { finishUpgradeHint, levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
-import { levelOf, supports } from '../../../cluster/state/level.ts';
+import { levelMismatch, levelsInNonce } from '../../../cluster/release.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
 import { encodeWorkerMessage } from '../../../cluster/wire/workers.ts';
@@ -23,7 +23,6 @@ import { uuid } from '../../core/core.ts';
 import type { Core } from '../../core/core.ts';
 import { knownMembers } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
-import { features } from '../../../cluster/features.ts';
 
 export type Attach = Extract<DoorMessage, { type: 'attach' }>;
 
@@ -127,8 +126,6 @@ export function createWorkerAdmission(
   function obstacleTo(peer: PeerId, name: string): string | null {
     const holder = workerNamed(core.state, name)?.peer ?? cluster.members().find((member) => member.name === name)?.id,
       known = hooks.nameOf(peer);
-    if (!supports(core.state, 'workers'))
-      return `workers need feature level ${features.workers.level}: ${finishUpgradeHint}`;
     if (cluster.isMember(peer))
       return 'this peer is a member; remove it with `shoal leave` before it joins as a worker';
     if (known !== undefined && known !== name) return `this peer is already the worker ${known}`;

@@ -15,7 +15,6 @@ import type {
   ToWorker,
   WorkerRequest,
 } from '../../../cluster/protocol/workers.ts';
-import { featureLevels } from '../../../cluster/release.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { holdsFencingLease } from '../../../cluster/state/nodes/fencing.ts';
 import { workerNamed } from '../../../cluster/state/nodes/workers.ts';
@@ -154,7 +153,7 @@ export function createSessions(
     const session = sessions.get(worker);
     if (session === undefined) return;
     forget(session);
-    if (reason !== undefined && session.maxLevel >= featureLevels.release06) ended(worker, session.id, reason);
+    if (reason !== undefined) ended(worker, session.id, reason);
     else links?.close(worker);
     claim({ worker, state, ready: false, reason: '' });
   }
@@ -212,7 +211,7 @@ export function createSessions(
   function isMovable(session: Session): boolean {
     const isWell = session.sent !== null && !syncing.has(session) && session.silentMs <= workerLimits.heartbeatMs;
     // A move could delay the renewal of a fencing lease.
-    return isWell && session.maxLevel >= featureLevels.release011 && !session.hasLease;
+    return isWell && !session.hasLease;
   }
 
   function heartbeat(session: Session, { ready, reason }: Readiness): void {
@@ -294,7 +293,7 @@ export function createSessions(
     },
     mayAnswer: (worker, member) => sessions.get(worker)?.callers.has(member) === true,
     has: (worker) => sessions.has(worker),
-    attach(worker, { session: id, name, cursor, resumes, levels }) {
+    attach(worker, { session: id, name, cursor, resumes }) {
       const former = sessions.get(worker);
       if (former?.id === id) return;
       if (former !== undefined) {
@@ -310,7 +309,6 @@ export function createSessions(
         silentMs: 0,
         askedToMove: null,
         hasLease: hasLease(name),
-        maxLevel: levels.maxLevel,
         crowd: sessions.size,
         sequence: 0,
         transfer: null,

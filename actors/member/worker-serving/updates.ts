@@ -2,7 +2,6 @@
 // revision, so a pod never arrives ahead of the policies, Services and Secrets that were stored before it.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import type { ObjectKey, Revision } from '../../../cluster/ids.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
@@ -31,8 +30,6 @@ export interface Target extends Pick<UpdateHead, 'epoch' | 'revision' | 'level' 
 }
 
 export interface Outbox {
-  /** The highest feature level of the worker's release. */
-  readonly maxLevel: number;
   /** The revision at which the worker held its objects when it attached. Null if it needs them all. */
   readonly resumesAt: Revision | null;
   /** Null before the first update. */
@@ -82,10 +79,8 @@ export function nextUpdate(
   const { shared, ...position } =
     from !== null && earlier?.shared.reachesBackTo(from) ? earlier : currentTarget(core, sources);
   const { revision, level } = position;
-  // A worker stores updates as they come, and may go back to an older release until the cluster's level has risen.
-  const isCompact = levelSupports(Math.min(level, outbox.maxLevel), 'worker-patches');
   const own = sent === null || outbox.ownChanged ? sources.interests.follow(core.state, node) : sent.own;
-  const lines = sent === null ? allLines(own, resumesAt) : changedLines(sent.own, own, isCompact);
+  const lines = sent === null ? allLines(own, resumesAt) : changedLines(sent.own, own);
   outbox.ownChanged = false;
   if (sent !== null && lines.length === 0 && outbox.replies.length === 0 && !lagsBehind(outbox, core, sources)) {
     outbox.sent = { ...sent, own };
@@ -93,7 +88,7 @@ export function nextUpdate(
   }
 
   // Patches need the very versions that this member has sent.
-  const encoding = !isCompact ? 'plain' : sent === null ? 'deflated' : 'patched';
+  const encoding = sent === null ? 'deflated' : 'patched';
   const changes = from !== null && shared.reachesBackTo(from) ? shared.since(from, encoding) : null;
   const { health, complete } = sources.health.since(sent?.health ?? -1),
     members = sources.members();
@@ -112,8 +107,7 @@ export function nextUpdate(
       losses: heardUpTo === null ? [] : shared.lossesSince(heardUpTo),
     },
     own: chunksOf(lines),
-    shared: changes ?? sources.shared.complete(core.now(), isCompact ? 'deflated' : 'plain'),
-    isCompact,
+    shared: changes ?? sources.shared.complete(core.now(), 'deflated'),
   };
 }
 
@@ -125,7 +119,7 @@ function allLines(own: Sent['own'], resumesAt: Revision | null): readonly Line[]
   });
 }
 
-function changedLines(before: Sent['own'], now: Sent['own'], mayPatch: boolean): readonly Line[] {
+function changedLines(before: Sent['own'], now: Sent['own']): readonly Line[] {
   if (before === now) return [];
   const lines: Line[] = [];
   for (const [key, object] of before) if (object !== null && !now.has(key)) lines.push([key, null]);
@@ -133,7 +127,7 @@ function changedLines(before: Sent['own'], now: Sent['own'], mayPatch: boolean):
     const old = before.get(key) ?? null;
     if (sameContent(object, old)) continue;
     // Only these change often. The size of a Secret's patch would tell whether a written value was there before.
-    const isPatched = mayPatch && old !== null && (object?.kind === 'Pod' || object?.kind === 'Node');
+    const isPatched = old !== null && (object?.kind === 'Pod' || object?.kind === 'Node');
     lines.push(isPatched ? [key, 'patched', patchBetween(old, object)] : [key, object]);
   }
   return lines;

@@ -39,7 +39,7 @@ import { restoreImages } from './undone-images.ts';
 import { validatingPolicies } from './validating.ts';
 import { validatingWebhooks } from './validatingwebhooks.ts';
 import { checkOverhead, withRuntimeClass } from './runtime-class.ts';
-import { checkRelaxedValidation, withShortestGrace } from './relaxed-validation.ts';
+import { withShortestGrace } from './grace-period.ts';
 import { checkVersionSkew } from './version-skew.ts';
 
 export { admission } from '../policy/attributes.ts';
@@ -81,7 +81,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'NodeAddress', mutate: keepOwnAddress },
   { name: 'Rescheduling', mutate: noteRescheduling },
   { name: 'UndoneImages', mutate: restoreImages },
-  { name: 'RelaxedValidation', mutate: withShortestGrace, validate: checkRelaxedValidation },
+  { name: 'GracePeriod', mutate: withShortestGrace },
   { name: 'VersionSkew', validate: checkVersionSkew },
 ];
 

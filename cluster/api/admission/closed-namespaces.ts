@@ -16,7 +16,6 @@ import { isConfined } from '../../objects/records/grants.ts';
 import { isOfProject } from '../../objects/records/projects/project-runs.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { supports } from '../../state/level.ts';
 import { closesNewProjects, isInUse } from '../../state/network/closed-namespaces.ts';
 import { namespaceNamed } from '../../state/projects/previews.ts';
 import { denied } from '../policy/attributes.ts';
@@ -34,7 +33,7 @@ export function closeNewProject({ writing: { route, state }, old }: Admission, o
   if (isProject(old) || !isProject(object) || closesNewProjects(state) !== true) return object;
   const { name, labels, annotations } = object.metadata;
   if (labels?.[closedLabel] !== undefined || annotations?.[shoalKey('restoring')] !== undefined) return object;
-  if (isInUse(state, name) || !supports(state, 'closed-namespaces')) return object;
+  if (isInUse(state, name)) return object;
   return { ...object, metadata: { ...object.metadata, labels: { ...labels, [closedLabel]: 'true' } } };
 }
 

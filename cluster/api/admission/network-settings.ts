@@ -1,6 +1,5 @@
 // Refuses wrong network settings. Only what a write changes is checked, so stored settings stay editable.
 
-import { neededLevel } from '../../features.ts';
 import { contains, formatSubnet } from '../../objects/values/ipv4.ts';
 import {
   networkConfigKey,
@@ -11,9 +10,7 @@ import {
 import { keyOf, resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { finishUpgradeHint } from '../../release.ts';
 import { nodeAddresses } from '../../state/network/floating-ips.ts';
-import { supports } from '../../state/level.ts';
 import { backendOf, settingErrorsIn } from '../../state/network/network-settings.ts';
 import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
@@ -31,10 +28,7 @@ export function checkNetworkSettings(write: Admission): Problem | null {
   const added = [...settingErrorsIn(state, settings)].find(([key]) => isChanged(key) || known?.has(key) !== true);
   const refusal =
     added?.[1] ??
-    (isChanged('ipv6Prefix') && settings.data?.['ipv6Prefix'] && !supports(state, 'ipv6')
-      ? `IPv6 needs ${neededLevel('ipv6')}`
-      : null) ??
-    backendRefusal(state, settings.data?.['backend'], isChanged('backend')) ??
+    backendRefusal(state, settings.data?.['backend']) ??
     (isChanged('clusterCIDR') ? podRangeRefusal(state, settings, old) : null) ??
     (isChanged('virtualIP') || isChanged('loadBalancerRange')
       ? floatingIpRefusal(state, settings, isChanged('virtualIP'))
@@ -42,19 +36,14 @@ export function checkNetworkSettings(write: Admission): Problem | null {
   return refusal === null ? null : denied(write, refusal);
 }
 
-const isEarly = (state: State): boolean => !supports(state, 'network-settings');
-
-function backendRefusal(state: State, backend: string | undefined, isChanged: boolean): string | null {
+function backendRefusal(state: State, backend: string | undefined): string | null {
   if (backend === undefined && usesWireguard(backendOf(state)))
     return 'backend is missing, which would turn WireGuard off; set it to auto if you mean that';
-  return isChanged && usesWireguard(backend) && isEarly(state)
-    ? `the backend ${backend} needs feature level 3; ${finishUpgradeHint}`
-    : null;
+  return null;
 }
 
 function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | null): string | null {
   const ranges = podRanges(settings.data?.['clusterCIDR'] ?? '');
-  if (ranges.length > 1 && isEarly(state)) return `several pod ranges need feature level 3; ${finishUpgradeHint}`;
   const known = podRanges(old?.data?.['clusterCIDR'] ?? '').map(formatSubnet),
     added = ranges.filter((range) => !known.includes(formatSubnet(range)));
   const hidden = [...nodeAddresses(list<Node>(state, resources.nodes))].find(([ip]) =>
@@ -68,7 +57,6 @@ function podRangeRefusal(state: State, settings: ConfigMap, old: ConfigMap | nul
 function floatingIpRefusal(state: State, settings: ConfigMap, hasNewVirtualIp: boolean): string | null {
   const { virtualIP, loadBalancerRange } = parseNetworkConfig(settings) ?? {};
   if ((virtualIP ?? loadBalancerRange) === undefined) return null;
-  if (isEarly(state)) return `floating addresses need feature level 3; ${finishUpgradeHint}`;
   const node = hasNewVirtualIp ? nodeAddresses(list<Node>(state, resources.nodes)).get(virtualIP ?? '') : undefined;
   return node === undefined ? null : `virtualIP ${virtualIP} is an address of node ${node}; choose a free one`;
 }

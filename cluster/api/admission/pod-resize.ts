@@ -1,6 +1,5 @@
 // PodResize: refuses a resize that the pod's node could never grant, or that a node of an older release would ignore.
 
-import { neededLevel } from '../../features.ts';
 import { objectKey } from '../../ids.ts';
 import { requestOf } from '../../objects/kinds/requests.ts';
 import { resources } from '../../objects/objects.ts';
@@ -8,7 +7,6 @@ import { cpuMilli, memoryBytes } from '../../objects/quantity.ts';
 import type { Node, Pod, ResourceList } from '../../objects/types.ts';
 import { problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { supports } from '../../state/level.ts';
 import { get } from '../../state/query.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
@@ -19,10 +17,6 @@ export function checkPodResize(write: Admission): Problem | null {
   if (route.resourceName !== resources.pods || route.subresource !== 'resize') return null;
   const pod = write.object as Pod;
   const old = write.old as Pod;
-  if (!supports(state, 'resize-rules')) {
-    if (sameJson(initResources(pod), initResources(old))) return null;
-    return denied(write, `resizing an init container needs ${neededLevel('resize-rules')}`);
-  }
   if (!pod.spec.nodeName || sameJson(pod.spec, old.spec)) return null;
   const allocatable = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName))?.status?.allocatable;
   const shortages = allocatable === undefined ? [] : shortagesOf(pod, allocatable);
@@ -32,10 +26,6 @@ export function checkPodResize(write: Admission): Problem | null {
   // A client can tell by the cause that it must replace the pod instead.
   return problem(403, 'Forbidden', message ?? why, { ...details, causes: [{ reason: 'NodeCapacity', message: why }] });
 }
-
-/** Without those of sidecars, which every release resizes. */
-const initResources = ({ spec: { initContainers = [] } }: Pod): unknown[] =>
-  initContainers.filter(({ restartPolicy }) => restartPolicy !== 'Always').map((each) => each.resources ?? {});
 
 function shortagesOf({ spec }: Pod, allocatable: ResourceList): string[] {
   const request = requestOf({ spec });

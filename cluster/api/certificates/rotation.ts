@@ -6,7 +6,6 @@ import { present } from '../../assert.ts';
 import { limits } from '../../limits.ts';
 import { updateOp } from '../../objects/objects.ts';
 import { rfc3339 } from '../../objects/values/time.ts';
-import { supports } from '../../state/level.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
@@ -42,7 +41,7 @@ export function announceAuthority(
   const stored = storedAuthority(state),
     trust = trustIn(state);
   const old = trust === null ? null : readSigner(trust.authority);
-  if (stored === null || old === null || !supports(state, 'ca-rotation')) return null;
+  if (stored === null || old === null) return null;
   const announced = successorOf(old, 'shoal-ca', creation);
   const next: StoredAuthority = { ...stored, upcoming: { ...announced, announcedAt: rfc3339(creation.nowWallMs) } };
   return { op: updateOp(peerSecrets, stored, next), announced };

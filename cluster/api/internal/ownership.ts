@@ -9,7 +9,6 @@ import type { Op } from '../../objects/commands.ts';
 import { resources } from '../../objects/objects.ts';
 import type { Json } from '../../objects/values/json.ts';
 import type { KubeObject } from '../../objects/types.ts';
-import { supports } from '../../state/level.ts';
 import { get } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { isProblem } from '../../protocol/status.ts';
@@ -29,8 +28,6 @@ export function withOwnership(state: State, op: Op, author: Author, nowWallMs: n
     { object } = op;
   // As in Kubernetes, nobody owns the finalizers that a deletion adds.
   if (old === null || marksForDeletion(old, object)) return op;
-  // A leader of release 0.2.0 takes any owner of a Service's addresses for another load balancer, and abandons it.
-  if (splitKey(op.key).resource === resources.services && !supports(state, 'port-guards')) return op;
   const tracksStatus = splitKey(op.key).resource !== resources.pods || hasStatusManager(object);
   if (!tracksStatus && object.metadata === old.metadata && at(object, 'spec') === at(old, 'spec')) return op;
   const resource = resourceFor(state, op, old),

@@ -26,7 +26,6 @@ import type { ImageTransfer } from '../../protocol/image-store.ts';
 import type { ApiContext, ApiRequest, ApiResponse, ApiResult } from '../../protocol/request.ts';
 import { badRequest, failure, isProblem, methodNotAllowed, noSuchPath, problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { finishUpgradeHint } from '../../release.ts';
 import { digestNeededBy, formerAfterPush } from '../../state/images/image-revisions.ts';
 import {
   confinementOf,
@@ -39,7 +38,6 @@ import {
   usesByWorkloads,
 } from '../../state/images/images.ts';
 import type { ImageUse } from '../../state/images/images.ts';
-import { levelOf, supports } from '../../state/level.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { Op } from '../../state/types.ts';
@@ -51,7 +49,6 @@ import { plainJson, respond } from '../output/output.ts';
 import { aliasOps } from './image-aliases.ts';
 import { readBlob, readBlobList, readManifests, readNewImage } from './image-requests.ts';
 import { imageList, imageListFor, pushStatus } from './image-summaries.ts';
-import { features } from '../../features.ts';
 import { quantityValue } from '../../objects/quantity.ts';
 import { previewNamed } from '../../state/projects/previews.ts';
 
@@ -114,9 +111,6 @@ function targetOf(repository: string, query: Query): ImageName | Problem {
 
 function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
   const { request, query, state, namespace } = asking;
-  const { level } = features[namespace === undefined ? 'image-store' : 'namespace-images'];
-  if (levelOf(state) < level)
-    return problem(409, 'Conflict', `pushing images needs feature level ${level}; ${finishUpgradeHint}`);
   if (namespace !== undefined && get(state, objectKey(resources.namespaces, '', namespace)) === null)
     return problem(404, 'NotFound', `there is no namespace "${namespace}"`);
   if (repository.startsWith('shoal.dev/'))
@@ -141,7 +135,7 @@ function blobTransfer(type: 'upload' | 'download' | 'receipt', digest: string, q
 
 /** Layers are stored once, so knowing a digest must not be enough for a confined namespace. */
 const senderOf = ({ state, namespace = '' }: Asking): string | undefined =>
-  confinementOf(state, namespace) !== undefined && supports(state, 'layer-receipts') ? namespace : undefined;
+  confinementOf(state, namespace) !== undefined ? namespace : undefined;
 
 /** The blobs that the sender can't already read in an image of its own or a shared one. */
 function unprovenOf(asking: Asking, blobs: readonly ImageBlob[]): readonly ImageBlob[] {

@@ -6,7 +6,6 @@ import type { ProjectHistory } from '../../protocol/kept-logs.ts';
 import type { ApiResult, LogsRequest } from '../../protocol/request.ts';
 import { badRequest, notFound } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { supports } from '../../state/level.ts';
 import { namespaceUidOf, projectRunsOf, servicePodsIn } from '../../state/projects/project-runs.ts';
 import { flag } from '../model/query.ts';
 import type { Writing } from '../model/writing.ts';
@@ -17,7 +16,7 @@ export function keptLogs(
   amount: Pick<LogsRequest, 'tailLines' | 'sinceSeconds' | 'sinceMs' | 'limitBytes'>,
 ): ApiResult | Problem {
   const uid = namespaceUidOf(state, route.namespace);
-  if (uid === undefined || !supports(state, 'kept-logs')) return notFound(route.resource, route.name);
+  if (uid === undefined) return notFound(route.resource, route.name);
   const node = query.get('node'),
     run = query.get('run') ?? '';
   if (node === undefined) {

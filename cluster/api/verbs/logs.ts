@@ -15,13 +15,12 @@ import type { Pod, StatusCause } from '../../objects/types.ts';
 import type { Writing } from '../model/writing.ts';
 import { anyPod } from '../../protocol/kept-logs.ts';
 import { keptLogs } from './kept-logs.ts';
-import { supports } from '../../state/level.ts';
 import { plainText } from '../output/output.ts';
 
 export function podLogs(writing: Writing): ApiResult | Problem {
-  const { route, state, query, context } = writing;
+  const { route, state, query } = writing;
   const key = objectKey(route.resourceName, route.namespace, route.name), pod = get<Pod>(state, key);
-  const amount = amountOf(query, route.name, context.nowWallMs, supports(state, 'log-since-time'));
+  const amount = amountOf(query, route.name);
   if (route.name === anyPod) return isProblem(amount) ? amount : keptLogs(writing, amount);
   if (pod === null) return notFound(route.resource, route.name);
   if (isProblem(amount)) return amount;
@@ -47,7 +46,7 @@ interface Amount {
   readonly limitBytes: number | null;
 }
 
-function amountOf(query: Query, name: string, nowWallMs: number, isExact: boolean): Amount | Problem {
+function amountOf(query: Query, name: string): Amount | Problem {
   const tailLines = integerOf(query, 'tailLines'), sinceSeconds = integerOf(query, 'sinceSeconds');
   const limitBytes = integerOf(query, 'limitBytes'), sinceTime = query.get('sinceTime') ?? '';
   if (isProblem(tailLines)) return tailLines;
@@ -79,8 +78,7 @@ function amountOf(query: Query, name: string, nowWallMs: number, isExact: boolea
   if (since === null) {
     return badRequest(`sinceTime: Invalid value: ${JSON.stringify(sinceTime)}: must be an RFC 3339 time`);
   }
-  if (isExact) return { tailLines, limitBytes, sinceSeconds: null, sinceMs: Math.max(0, since) };
-  return { tailLines, limitBytes, sinceSeconds: Math.max(1, Math.ceil((nowWallMs - since) / 1000)) };
+  return { tailLines, limitBytes, sinceSeconds: null, sinceMs: Math.max(0, since) };
 }
 
 /** A negative number is well-formed, so it gets 422 later and not 400. */

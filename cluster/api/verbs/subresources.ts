@@ -64,7 +64,7 @@ export function scale(writing: Writing): ApiResult | Problem {
   if (old === null) return notFound(resource, name);
   const wanted = replicasOf(decoded.value, name);
   if (isProblem(wanted)) return wanted;
-  const known = expectedRevision(writing, knownRevision(decoded.value));
+  const known = expectedRevision(knownRevision(decoded.value));
   if (known !== '' && known !== old.metadata.resourceVersion) return conflict(resource, name, staleObject);
   const scaled = resource.scale?.withReplicas(old, wanted);
   if (scaled === undefined) return methodNotAllowed();
@@ -250,7 +250,7 @@ export function finalize(writing: Writing): ApiResult | Problem {
   if (isProblem(decoded)) return decoded;
   const old = get(state, objectKey(route.resourceName, '', name));
   if (old === null) return notFound(resource, name);
-  const known = expectedRevision(writing, metadataOf(decoded.value).resourceVersion);
+  const known = expectedRevision(metadataOf(decoded.value).resourceVersion);
   if (known !== '' && known !== old.metadata.resourceVersion) return conflict(resource, name, staleObject);
   const { spec } = decoded.value, { spec: oldSpec, ...rest } = old as KubeObject & { spec?: object };
   const finalizers = isObject(spec) ? spec['finalizers'] ?? [] : [];

@@ -3,7 +3,6 @@
 
 import { objectKey } from '../../ids.ts';
 import { withoutAt } from '../../objects/fields.ts';
-import { supports } from '../../state/level.ts';
 import { quotaRefusal } from '../../state/quota.ts';
 import { escalation } from '../access/escalate.ts';
 import { opsWithCordon } from '../admission/drain-guard.ts';
@@ -53,7 +52,7 @@ export function* updateObject(writing: Writing): Passes<ApiResult | Problem> {
   if (isProblem(decoded)) return decoded;
   const given = metadataOf(decoded.value), wrong = placeProblem(given, writing);
   if (wrong !== null) return wrong;
-  const old = yield* readCurrent(writing), stated = expectedRevision(writing, given.resourceVersion);
+  const old = yield* readCurrent(writing), stated = expectedRevision(given.resourceVersion);
   if (old !== null && stated === '' && mustState(resource)) return unstated(resource, route.name);
   const owning = { by: 'change', asked, sent: sentOwners(body.value) } as const;
   const warnings = warningsOf(decoded.complaints, asked);
@@ -73,8 +72,8 @@ export function* updateObject(writing: Writing): Passes<ApiResult | Problem> {
 }
 
 /** The revision that a PUT insists on, or '' if any will do. As in Kubernetes, "0" is the same as none. */
-export function expectedRevision({ state }: Writing, resourceVersion = ''): string {
-  return resourceVersion === '0' && supports(state, 'relaxed-validation') ? '' : resourceVersion;
+export function expectedRevision(resourceVersion = ''): string {
+  return resourceVersion === '0' ? '' : resourceVersion;
 }
 
 /** Kinds that a PUT creates where there is none. Source: Kubernetes, AllowCreateOnUpdate. */

@@ -1,7 +1,6 @@
 // What a PersistentVolume of the built-in provisioner records about its directory. The record is in the cluster's
 // state, so it outlives the node's disk, a rejoin and a restore.
 
-import { featureLevels } from '../../release.ts';
 import type { PersistentVolume } from './storage.ts';
 import type { Pod } from '../types.ts';
 import { shoalKey } from '../keys.ts';
@@ -15,12 +14,10 @@ export const singleCopyAnnotation = shoalKey('single-copy');
 export const provisionedByAnnotation = 'pv.kubernetes.io/provisioned-by';
 
 /** Whether a missing directory may be created for this pod. Otherwise data has been lost, or its disk is absent. */
-export function isUnused({ metadata }: PersistentVolume, pod: Pod, level: number): boolean {
+export function isUnused({ metadata }: PersistentVolume, pod: Pod): boolean {
   const { [dataAnnotation]: data, [provisionedByAnnotation]: provisioner } = metadata.annotations ?? {};
   if (data === 'created' || hasRun(pod)) return false;
-  if (data === 'pending' || provisioner === undefined) return true;
-  // A leader of an earlier release records nothing. It provisions a volume for a pod that is waiting for it.
-  return level < featureLevels.nodeHealth && metadata.creationTimestamp >= pod.metadata.creationTimestamp;
+  return data === 'pending' || provisioner === undefined;
 }
 
 const hasRun = ({ status }: Pod): boolean =>

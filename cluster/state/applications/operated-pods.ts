@@ -7,14 +7,13 @@ import { shoalKey } from '../../objects/keys.ts';
 import { isBuiltIn } from '../../objects/kinds/applications.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import { applicationOf, findController, workloadOf } from './applications.ts';
-import { supports } from '../level.ts';
 import type { State } from '../state.ts';
 import type { Timings } from '../nodes/timings.ts';
 
 /** Whether the pod's topmost controller is an operator's resource, and no annotation asks for fast failover. */
 export function keepsKubernetesTimings(state: State, pod: Pod): boolean {
   const application = applicationOf(state, pod);
-  if (isBuiltIn(application) || !supports(state, 'operator-timings')) return false;
+  if (isBuiltIn(application)) return false;
   const owners = [workloadOf(state, pod), application].map((each) => findController(state, each));
   return ![pod, ...owners].some(asksForFastFailover);
 }

@@ -8,7 +8,6 @@ import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
 import type { Pod } from '../../objects/types.ts';
 import { taskLabel } from '../../objects/records/backups/volume-task.ts';
 import type { PlannedClaim } from '../../protocol/backups.ts';
-import { supports } from '../level.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
 import { boundVolumeOf, isNodeReady, podsUsing, unfinishedTask } from './volume-tasks.ts';
@@ -39,7 +38,7 @@ export function fateOf(state: State, claim: PersistentVolumeClaim): Pick<Planned
   if (volume === null) return { fate: 'excluded', reason: 'it has no volume yet' };
   if (localVolumeOf(volume) !== null || isReplicatedVolume(volume)) return { fate: 'saved', reason: '' };
   const kind = ['hostPath', 'nfs', 'csi'].find((field) => field in volume.spec);
-  if (kind === undefined || claim.spec.volumeMode === 'Block' || !supports(state, 'foreign-volume-backups'))
+  if (kind === undefined || claim.spec.volumeMode === 'Block')
     return { fate: 'skipped', reason: "its volume is not one of Shoal's" };
   // It may be huge, or be shared with much else, so its owner has to ask.
   if (claim.metadata.annotations?.[backupAnnotation] !== 'true')

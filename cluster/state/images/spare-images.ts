@@ -7,7 +7,6 @@ import { spareImages, sparesKeyOf } from '../../objects/records/images/spare-ima
 import type { MissingImage, SpareImages } from '../../objects/records/images/spare-images.ts';
 import type { Node, Pod } from '../../objects/types.ts';
 import { pushedImage } from './images.ts';
-import { supports } from '../level.ts';
 import { get, podsOnNode } from '../query.ts';
 import type { State } from '../state.ts';
 import { createGrouping } from '../grouping.ts';
@@ -19,7 +18,7 @@ import { createGrouping } from '../grouping.ts';
 export function missingImageOn(state: State, pod: Pod, node: string): MissingImage | null {
   const key = sparesKeyOf(pod),
     nodeInfo = get<Node>(state, objectKey(resources.nodes, '', node))?.status?.nodeInfo;
-  if (key === null || !pullsImages(nodeInfo) || !supports(state, 'spare-images')) return null;
+  if (key === null || !pullsImages(nodeInfo)) return null;
   const external = imagesToStart(pod).filter((image) => !isBuiltIn(image) && pushedImage(state, image) === null);
   const record = get<SpareImages>(state, key),
     holder = record?.holders.find((each) => each.node === node);

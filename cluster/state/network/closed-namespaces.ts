@@ -14,7 +14,6 @@ import { resources } from '../../objects/objects.ts';
 import { previewOf } from '../../objects/records/previews.ts';
 import { isOfProject } from '../../objects/records/projects/project-runs.ts';
 import type { ConfigMap, KubeObject } from '../../objects/types.ts';
-import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 
@@ -58,7 +57,7 @@ export function closingOf(state: State, name: string): Closing | undefined {
   const namespace = get(state, objectKey(resources.namespaces, '', name));
   if (isClosed(namespace)) return 'closed';
   if (namespace === null || namespace.metadata.labels?.[closedLabel] !== undefined) return undefined;
-  if (!supports(state, 'closed-namespaces') || isInUse(state, name) || previewOf(namespace) !== null) return undefined;
+  if (isInUse(state, name) || previewOf(namespace) !== null) return undefined;
   const setting = closesNewProjects(state);
   if (setting !== undefined) return setting && !isOfProject(namespace) ? 'due' : undefined;
   const hasNeighbours = list(state, resources.namespaces).some((other) => other !== namespace && isOfProject(other));

@@ -18,7 +18,6 @@ import { excludeFromBalancersLabel } from '../../objects/network/service-claims.
 import type { ConfigMap, Node } from '../../objects/types.ts';
 import { hash32, hashText } from '../../random.ts';
 import { createGrouping, ringOrder, ringPosition } from '../grouping.ts';
-import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { isRestarting } from '../../objects/records/applications/outages.ts';
@@ -30,10 +29,9 @@ const parsed = memoize((stored: ConfigMap): FloatingIpSettings =>
   parseFloatingIpSettings(parseNetworkConfig(stored) ?? {}),
 );
 
-/** The settings take effect at the feature level at which every member knows them. */
 export function floatingIpSettingsOf(state: State): FloatingIpSettings {
   const stored = get<ConfigMap>(state, networkConfigKey);
-  return stored === null || !supports(state, 'network-settings') ? unset : parsed(stored);
+  return stored === null ? unset : parsed(stored);
 }
 
 export function usesFloatingIps(state: State): boolean {

@@ -2,8 +2,6 @@
 
 import { formatAddress, overlaps, parseSubnet } from '../../objects/values/ipv4.ts';
 import type { Subnet } from '../../objects/values/ipv4.ts';
-import { neededLevel } from '../../features.ts';
-import { closeNewProjectsKey } from '../../objects/network/closed-namespace.ts';
 import { parseNetworkAccess } from '../../objects/network/network-access.ts';
 import type { NetworkAccess } from '../../objects/network/network-access.ts';
 import {
@@ -12,7 +10,6 @@ import {
   parseIpv6Prefix,
   parseNetworkConfig,
   podRanges,
-  usesWireguard,
 } from '../../objects/network/network-config.ts';
 import type { NetworkBackend } from '../../objects/network/network-config.ts';
 import { networkSettingErrors } from '../../objects/network/network-setting-errors.ts';
@@ -20,7 +17,6 @@ import { podSubnet } from '../../objects/network/node-network.ts';
 import { wireguardOf } from '../../objects/network/node-wireguard.ts';
 import { resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node } from '../../objects/types.ts';
-import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import { contentsOf } from '../state.ts';
 import type { State } from '../state.ts';
@@ -37,8 +33,6 @@ export const ipv6PrefixOf = (state: State): string | null =>
 
 export function settingErrorsIn(state: State, settings: ConfigMap): ReadonlyMap<string, string> {
   const errors = new Map(networkSettingErrors(settings, contentsOf(state).serviceCidr, internalRanges(state)));
-  if (settings.data?.[closeNewProjectsKey] === 'true' && !supports(state, 'closed-namespaces'))
-    errors.set(closeNewProjectsKey, `${closeNewProjectsKey} needs ${neededLevel('closed-namespaces')}`);
   return errors;
 }
 
@@ -56,7 +50,7 @@ export function subnetShortage(state: State): string {
 /** The backend in force. Deleting the settings must not turn encryption off, so the nodes' own record stands in for them. */
 export function backendOf(state: State): NetworkBackend {
   const stored = parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.backend;
-  if (stored !== undefined) return usesWireguard(stored) && !supports(state, 'wireguard') ? 'auto' : stored;
+  if (stored !== undefined) return stored;
   const followed = list<Node>(state, resources.nodes).map((node) => wireguardOf(node)?.backend);
   return (['wireguard', 'adaptive'] as const).find((backend) => followed.includes(backend)) ?? 'auto';
 }

@@ -7,14 +7,13 @@ import { isActive, isTerminating } from '../../objects/kinds/pod-state.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
 import { composeServiceOf } from '../../objects/records/projects/project-runs.ts';
 import type { Deployment, KubeObject, Node, Pod } from '../../objects/types.ts';
-import { supports } from '../level.ts';
 import { podsMatching } from '../pods-by-label.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 
 /** Whether the pod is being stopped on purpose, and its service has no other ready pod until a replacement starts. */
 export function isHandingOver(state: State, pod: Pod, isWorker = false): boolean {
-  if (!supports(state, 'handovers') || !leavesOnPurpose(state, pod)) return false;
+  if (!leavesOnPurpose(state, pod)) return false;
   // A worker sees neither Deployments nor the pods of other nodes, so it assumes that this is the service's last pod
   // and that a replacement will follow.
   if (isWorker) return true;

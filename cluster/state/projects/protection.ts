@@ -10,7 +10,6 @@ import type { PersistentVolume } from '../../objects/kinds/storage.ts';
 import { resources } from '../../objects/objects.ts';
 import { choicesIn, choicesRecordName, protectorOf } from '../../objects/records/projects/protection.ts';
 import type { Protector } from '../../objects/records/projects/protection.ts';
-import { supports } from '../level.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { namespaceNamed } from './previews.ts';
@@ -26,7 +25,7 @@ export function protectorIn(state: State, namespace: string): Protector | null {
 export function isProtectedByAdministrator(state: State, name: string): boolean {
   const namespace = namespaceNamed(state, name);
   if (namespace === null || isDeleting(namespace)) return false;
-  return protectorOf(namespace) === 'administrator' && supports(state, 'protection-marks');
+  return protectorOf(namespace) === 'administrator';
 }
 
 export function keptVolumesIn(state: State, namespace: string): KeptVolume[] {

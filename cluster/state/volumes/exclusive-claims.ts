@@ -8,7 +8,6 @@ import { isActive } from '../../objects/kinds/pod-state.ts';
 import { claimKey, claimNamesOf, isClaimBound } from '../../objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
 import type { Deployment, Pod, PodTemplateSpec, ReplicaSet } from '../../objects/types.ts';
-import { supports } from '../level.ts';
 import { get } from '../query.ts';
 import { isReplicatedClaim } from './replicated-volumes.ts';
 import type { State } from '../state.ts';
@@ -69,7 +68,7 @@ export const isWaitingForClaim = ({ status }: Pod): boolean =>
 export function withSingleReplicaMark(state: State, set: ReplicaSet, pod: Pod): Pod {
   const owner = controllerOf(set);
   const { namespace = '', annotations } = pod.metadata;
-  if (owner?.kind !== 'Deployment' || !supports(state, 'exclusive-claims')) return pod;
+  if (owner?.kind !== 'Deployment') return pod;
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, owner.name));
   if ((deployment?.spec.replicas ?? 1) > 1 || allowsConcurrentWriters(pod)) return pod;
   const mayBeReplicated = writtenClaimsOf(pod).some((name) => {

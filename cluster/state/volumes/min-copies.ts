@@ -12,13 +12,11 @@ import {
 } from '../../objects/kinds/replicated-class.ts';
 import type { Redundancy } from '../../objects/kinds/replicated-class.ts';
 import type { PersistentVolume, StorageClass } from '../../objects/kinds/storage.ts';
-import { supports } from '../level.ts';
 import { serversIn, storageServersIn, witnessesIn } from '../nodes/servers.ts';
 import type { State } from '../state.ts';
 
 /** Unlike a count of the servers, this stays true while one of two that have a witness is being replaced. */
 function isMeantForTwoServers(state: State): boolean {
-  if (!supports(state, 'witnesses')) return false;
   const servers = storageServersIn(state).length;
   return servers === 2 || (servers === 1 && witnessesIn(state).length > 0);
 }

@@ -21,7 +21,7 @@ export interface VolumeList {
   /** Absent before release 0.4.0. */
   readonly leftovers?: readonly Leftover[];
   /** Whether each node can hold copies. Absent in older releases. */
-  readonly nodes?: readonly { readonly name: string; readonly problem: string | null }[];
+  readonly nodes: readonly { readonly name: string; readonly problem: string | null }[];
   /** Set from feature level 8 on, if the cluster has exactly two servers, and either can go on without the other. */
   readonly pair?: Pair;
   /** Set if a salvage may ask for `split`. */

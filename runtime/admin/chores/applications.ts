@@ -9,7 +9,6 @@ import { clause, statusOf, waitFor } from './site.ts';
 import type { ChoreContext } from './site.ts';
 import { countWorkloads } from './workloads.ts';
 import type { Served } from '../../../cluster/objects/records/nodes/chores.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 
 /** A workload with its pods, or a domain or a site's page, which counts as one. */
 interface Part {
@@ -101,11 +100,10 @@ async function readinessOf(site: ChoreContext, before?: Baseline | null): Promis
     const description = `${kind} ${namespace}/${name} has ${count.ready} of ${count.wanted} pods ready.`;
     parts.set(subjectOf(count.workload), { ...count, description });
   }
-  const { domains = [], upgrade } = await statusOf(site);
-  // Only a site that was stopped on purpose fails without an outage. Releases before this level report no outages.
-  const reportsOutages = levelSupports(upgrade?.level ?? 0, 'site-options');
+  const { domains = [] } = await statusOf(site);
+  // Only a site that was stopped on purpose fails without an outage.
   for (const domain of domains) {
-    const isStopped = reportsOutages && domain.state === 'Failing' && domain.outage === undefined;
+    const isStopped = domain.state === 'Failing' && domain.outage === undefined;
     parts.set(`domain/${domain.host}`, {
       ready: Number((domain.stateWithoutPage ?? domain.state) === 'Serving'),
       wanted: Number(domain.state !== 'NotChecked' && !isStopped),

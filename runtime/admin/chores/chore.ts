@@ -1,7 +1,6 @@
 // Runs a chore under the cluster's lock, with a record that outlasts the command.
 
 import { messageOf } from '../../../cluster/error-message.ts';
-import { features } from '../../../cluster/features.ts';
 import { choresPath } from '../../../cluster/objects/records/nodes/chores.ts';
 import type {
   ChoreRecord,
@@ -16,16 +15,7 @@ import type { WriteGuard } from '../../client/transport.ts';
 import { applicationsOf, asBefore, baselineOf, BrokenApplication, shortfallOf } from './applications.ts';
 import type { Baseline } from './applications.ts';
 import { awaitOthersGone, displaceOthers, lockChores, refuseDuringPatch } from './lock.ts';
-import {
-  bestOf,
-  choreNameOf,
-  endAttempt,
-  fittingRecord,
-  isRepeatOf,
-  listChores,
-  recordsChores,
-  servedBefore,
-} from './records.ts';
+import { bestOf, choreNameOf, endAttempt, fittingRecord, isRepeatOf, listChores, servedBefore } from './records.ts';
 import { statusOf, waitFor } from './site.ts';
 import type { ChoreContext } from './site.ts';
 
@@ -63,18 +53,6 @@ export interface Chore {
   detach(): void;
 }
 
-export async function runChore<T>(
-  site: ChoreContext,
-  request: ChoreRequest,
-  work: (chore: Chore) => Promise<T>,
-): Promise<T> {
-  if (recordsChores(await statusOf(site))) return runRecorded(site, request, work);
-  const note =
-    `Note: below feature level ${features.chores.level}, the cluster keeps no record of this command. ` +
-    "If you repeat it, it won't know what served before, so check `shoal status` first.";
-  return work({ ...(await unrecordedChore(site)), begin: async () => site.print(note) });
-}
-
 /** A chore without a lock, a fence or a memory. */
 export async function unrecordedChore(site: ChoreContext): Promise<Chore> {
   const skip = async (): Promise<void> => undefined;
@@ -93,7 +71,7 @@ export async function unrecordedChore(site: ChoreContext): Promise<Chore> {
   };
 }
 
-async function runRecorded<T>(
+export async function runChore<T>(
   unguarded: ChoreContext,
   request: ChoreRequest,
   work: (chore: Chore) => Promise<T>,
@@ -204,7 +182,7 @@ async function runRecorded<T>(
  */
 export async function finishRepeated(site: ChoreContext, request: ChoreRequest, mayBeRenewal: boolean): Promise<void> {
   const status = await statusOf(site);
-  if (!status.quorum || !recordsChores(status)) return;
+  if (!status.quorum) return;
   const repeated = (await listChores(site.api)).filter((chore) => isRepeatOf(request, chore));
   const same = repeated.find(({ spec }) => spec.command === request.command);
   // Its command may still be alive, which only the lock shows.

@@ -18,7 +18,6 @@ import { budgetObstacle, closedBudgetWarnings, nameOf } from './budgets.ts';
 import { graceSecondsOf, jobRunnersAmong, slowStopNotes } from './slow-stops.ts';
 import { insist } from './site.ts';
 import type { ChoreContext } from './site.ts';
-import type { MemberStatus } from '../../../actors/peer/status.ts';
 import { replicatedVolumesOf } from './volumes.ts';
 import { handoverLimits } from '../../../cluster/limits/handover.ts';
 import { namedPort } from '../../../cluster/objects/kinds/served-ports.ts';
@@ -142,9 +141,6 @@ function sharedNodeWarnings(groups: readonly Group[]): string[] {
     );
   });
 }
-
-/** As leader, such a member would start no replacement first. Only its release matters, not the level that is on. */
-export const predatesDrain = ({ maxLevel = Infinity }: MemberStatus): boolean => maxLevel < 6;
 
 export async function podsOn({ api }: ChoreContext, node: string): Promise<Pod[]> {
   const query = new URLSearchParams({ fieldSelector: `spec.nodeName=${node}` });

@@ -1,13 +1,10 @@
 // Reads and ends the records of unfinished chores, and works out what they remember.
 
 import { createHash } from 'node:crypto';
-import type { PeerStatus } from '../../../actors/peer/status.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import { addLimits } from '../../../cluster/limits/add.ts';
 import { choresPath } from '../../../cluster/objects/records/nodes/chores.ts';
 import type { ChoreRecord, ChoreSpec, ListedChore, Served } from '../../../cluster/objects/records/nodes/chores.ts';
 import { shellWord } from '../../../cluster/shell-word.ts';
-import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import type { Baseline } from './applications.ts';
 
@@ -17,11 +14,8 @@ export type ChoreTarget = Pick<ChoreSpec, 'kind' | 'nodes'>;
 export const choreNameOf = ({ kind, nodes }: ChoreTarget): string =>
   `${kind}-${createHash('sha256').update(nodes.toSorted().join()).digest('hex').slice(0, 6)}`;
 
-export const recordsChores = ({ upgrade }: PeerStatus): boolean => levelSupports(upgrade?.level ?? 0, 'chores');
-
-/** Releases before 0.9.0 lack the route. */
 export async function listChores(api: Client): Promise<readonly ListedChore[]> {
-  return (await api.request<{ items: ListedChore[] }>('GET', choresPath).catch(nullIfMissing))?.items ?? [];
+  return (await api.request<{ items: ListedChore[] }>('GET', choresPath)).items;
 }
 
 export async function endAttempt(

@@ -25,7 +25,6 @@ import { lowerMinimums, moveClaims, pacedMoves, lowerForTwoServers } from './vol
 import { markNode } from './maintenance.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 import { takesPods } from '../../../cluster/state/nodes/servers.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import { LockLost } from '../../client/lock.ts';
 
 export interface RetireOptions extends RetirementFlags {
@@ -129,8 +128,8 @@ function tieWarning({ status, leaving }: RetirementFacts): string[] {
 }
 
 /** Whether two servers remain. For a change of role, its own plan offers the lower minimum. */
-function leavesPair({ nodes, leaving, status }: RetirementFacts, { becomesWitness }: RetirementFlags): boolean {
-  if (becomesWitness === true || !levelSupports(status.upgrade?.level ?? 0, 'witnesses')) return false;
+function leavesPair({ nodes, leaving }: RetirementFacts, { becomesWitness }: RetirementFlags): boolean {
+  if (becomesWitness === true) return false;
   const staying = nodes.filter(({ metadata }) => !leaving.includes(metadata.name));
   return staying.filter((node) => !isWitnessNode(node)).length === 2;
 }

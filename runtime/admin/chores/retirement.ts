@@ -8,7 +8,6 @@ import type { Node } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { volumeText } from '../../../cluster/state/volumes/last-copies.ts';
 import type { VolumeList, VolumeSummary } from '../../../cluster/state/volumes/volume-listing.ts';
-import { predatesDrain } from './drain.ts';
 import { claimsAmong, isOnlyCopy } from './site.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 import { takesPods } from '../../../cluster/state/nodes/servers.ts';
@@ -59,7 +58,7 @@ type DataFate = 'moved' | 'handed-over' | 'lost';
 const warningKinds: readonly Dependency['kind'][] = ['pod', 'address', 'image', 'grant'];
 
 export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags): RetirementDecision {
-  const { leaving, nodes, status, storage, dependencies } = facts;
+  const { leaving, nodes, storage, dependencies } = facts;
   const isForced = flags.force === true;
   const remaining = nodes.filter(
     (node) => isReadyNode(node) && !isWitnessNode(node) && !leaving.includes(node.metadata.name),
@@ -73,7 +72,7 @@ export function decideRetirement(facts: RetirementFacts, flags: RetirementFlags)
   const { moved = [], lost = [] } = Object.groupBy(onlyCopies, (data) => fateOf(data, facts, flags));
   const claimsToMove = claimsAmong(moved);
 
-  const canDrain = !isForced && !status.members.some(predatesDrain) && remaining.some(takesPods);
+  const canDrain = !isForced && remaining.some(takesPods);
   return {
     refusal: refusalOf(facts, isForced ? [] : lost, flags) ?? shortageAmong(dependencies, canDrain ? up : []),
     claimsToMove,

@@ -1,6 +1,5 @@
 // Gives a member the role of a witness or takes it away, and checks that a witness does its job.
 
-import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { votersFor } from '../../../cluster/log/voters.ts';
 import { isWitnessNode, twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/nodes/witness.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -25,7 +24,7 @@ export async function planRole(
   role: Role,
   options: RoleOptions,
 ): Promise<readonly Step[]> {
-  const { members, workers = [], upgrade } = await statusOf(site);
+  const { members, workers = [] } = await statusOf(site);
   const member = members.find(({ name }) => name === node);
   if (member === undefined)
     throw new Error(`no member is named "${node}"; the members are ${members.map(({ name }) => name).join(', ')}`);
@@ -35,7 +34,6 @@ export async function planRole(
   const steps: Step[] = [];
   if (member.witness) steps.push({ lines: [], run: () => finishWitness(site, node) });
   else {
-    refuseOldLevel(upgrade?.level);
     refuseIdleWitness(
       servers,
       others.filter(({ witness }) => witness).map(({ name }) => name),
@@ -140,11 +138,6 @@ export function refuseIdleWitness(servers: readonly string[], others: readonly s
 
 /** Whether a witness votes beside this many servers while they are all up. */
 const hasTie = (servers: number): boolean => votersFor(servers + 1) > servers;
-
-export function refuseOldLevel(level: number | undefined): void {
-  if (!levelSupports(level ?? 0, 'witnesses'))
-    throw new Error(`nothing was changed: a witness needs ${neededLevel('witnesses')}`);
-}
 
 /** For the plan in which the owner decides. */
 export const priceOfWitness = (name: string, servers: number): string[] => [

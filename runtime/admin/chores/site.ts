@@ -104,7 +104,7 @@ export const nodeNamed = (name: string): ObjectInput => ({ ...nodeKind, metadata
 export const nodesOf = async ({ api }: ChoreContext): Promise<Node[]> => (await api.list<Node>(nodeKind)).items;
 
 export async function volumesOf({ api }: ChoreContext): Promise<VolumeList> {
-  return (await api.request<VolumeList>('GET', volumesPath).catch(nullIfMissing)) ?? { volumes: [], tasks: [] };
+  return api.request<VolumeList>('GET', volumesPath);
 }
 
 /**

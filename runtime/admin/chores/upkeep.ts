@@ -19,8 +19,6 @@ import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
 import { obstacleOf } from '../ingress/installation.ts';
 import { ingressDaemonSet } from '../ingress/manifest.ts';
 import { notifySecret } from '../../../cluster/objects/records/notifications.ts';
-import { levelSupports } from '../../../cluster/features.ts';
-import type { UpgradeStatus } from '../../../actors/peer/status.ts';
 import { isLimitedToTwoCopies } from '../../../cluster/state/nodes/servers.ts';
 
 export interface UpkeepOptions {
@@ -46,16 +44,15 @@ export async function planUpkeep(
   options: UpkeepOptions,
   move: (claim: string) => Promise<void>,
 ): Promise<Step[]> {
-  const { members, workers = [], backups = [], upgrade, problems = [] } = await statusOf(site);
+  const { members, workers = [], backups = [], problems = [] } = await statusOf(site);
   const witnesses = planned ?? members.filter(({ witness }) => witness).map(({ name }) => name);
   const staying = [...members, ...workers].filter(({ name }) => !removed.includes(name));
   const releases = new Map([...staying.map((peer) => [peer.name, peer.version] as const), ...versions]);
   const refusing = (await nodesOf(site)).filter(refusesCopies).map(({ metadata }) => metadata.name);
   const allServers = [...releases.keys()].filter((name) => !witnesses.includes(name));
   const servers = allServers.filter((name) => !refusing.includes(name)).length;
-  const keepsPairs = supportsPairs(upgrade);
   const willBePair = isWitnessedPair(servers, releases.size - allServers.length);
-  const isPlainPair = isLimitedToTwoCopies(servers) && keepsPairs;
+  const isPlainPair = isLimitedToTwoCopies(servers);
   // Two servers alone stop with their voter whatever the volumes' class, so their claims move only when asked.
   const mayReplicate =
     servers >= replicatedLimits.copiesDefault || willBePair || (isPlainPair && options.moveClaims === true);
@@ -69,7 +66,7 @@ export async function planUpkeep(
   if (options.resumeBackups === true && backups.length === 0)
     site.print('There is no backup schedule to resume; set one with `shoal backup schedule`.');
   return [
-    ...(await restoreMinimums(site, servers, keepsPairs)),
+    ...(await restoreMinimums(site, servers)),
     ...(mayLower ? await lowerForTwoServers(site, options.lowerMinCopies) : []),
     ...(await replicateClaims(site, mayReplicate, options, move)),
     ...(isCurrent ? await ingressUpdate(site) : []),
@@ -77,8 +74,6 @@ export async function planUpkeep(
     ...(isRestore || options.resumeBackups === true ? resumePaused(site, paused, options) : []),
   ];
 }
-
-const supportsPairs = (upgrade: UpgradeStatus | undefined): boolean => levelSupports(upgrade?.level ?? 0, 'witnesses');
 
 async function replicateClaims(
   site: ChoreContext,

@@ -147,14 +147,10 @@ export async function lowerForTwoServers(site: ChoreContext, isGiven: boolean | 
  * The steps that raise lowered minimums of copies again. This never blocks writes: a higher minimum takes effect only
  * once that many copies are in sync. With `keepsPairs`, a default minimum stays low on two servers.
  */
-export async function restoreMinimums(
-  site: ChoreContext,
-  servers: number,
-  keepsPairs: boolean = false,
-): Promise<Step[]> {
+export async function restoreMinimums(site: ChoreContext, servers: number): Promise<Step[]> {
   return (await minimumsOf(site)).flatMap(({ volume, title, isExplicit }): Step[] => {
     const former = formerMinCopiesOf(volume);
-    if (former === null || servers < (keepsPairs && !isExplicit ? serversToRaise(former) : former)) return [];
+    if (former === null || servers < (isExplicit ? former : serversToRaise(former))) return [];
     if (Number(volume.metadata.annotations?.[minCopiesAnnotation]) > former) return [];
     const annotations = { [minCopiesAnnotation]: `${former}`, [formerMinCopiesAnnotation]: null };
     return [

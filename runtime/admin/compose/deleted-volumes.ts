@@ -1,7 +1,5 @@
 // Has the cluster keep the volume of a claim that is deleted, lists those that it keeps, and claims them again.
 
-import { levelSupports } from '../../../cluster/features.ts';
-import { volumeKeepingLimits } from '../../../cluster/limits/kept-volumes.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import {
   keepVolumeAnnotation,
@@ -13,10 +11,9 @@ import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { within } from '../../client/waiting.ts';
 import { kinds } from '../deploy/live/installed.ts';
-import { askDeployFacts } from '../deploy/surroundings.ts';
 import { sourceAnnotation } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
-import { pruneRecord, recordDeletion, recordedVolumes, volumeOf } from './recorded-deletions.ts';
+import { pruneRecord, recordedVolumes, volumeOf } from './recorded-deletions.ts';
 
 /** The volumes that one command has deleted. */
 export interface Deletion {
@@ -30,17 +27,12 @@ export interface Deletion {
 /** The leader binds a kept volume at once, so this only has to outlast an election. */
 const bindMsMax = 60_000;
 
-const listsKeptVolumes = async (client: Client, namespace: string): Promise<boolean> =>
-  levelSupports((await askDeployFacts(client, namespace)).level, 'protection-marks');
-
 /** Call it before deleting the claim. False if it has no volume. Claims with the same `time` come back together. */
 export async function keepVolumeOf(client: Client, claim: KubeObject, time: string): Promise<boolean> {
   if (volumeOf(claim) === '') return false;
-  const isListed = await listsKeptVolumes(client, claim.metadata.namespace ?? '');
-  const annotations = { [keepVolumeAnnotation]: 'true', ...(isListed && { [keptAtAnnotation]: time }) };
+  const annotations = { [keepVolumeAnnotation]: 'true', [keptAtAnnotation]: time };
   await client.patch(claim, { metadata: { annotations } });
-  if (isListed) await pruneRecord(client, claim.metadata.namespace ?? '');
-  else await recordDeletion(client, claim, time);
+  await pruneRecord(client, claim.metadata.namespace ?? '');
   return true;
 }
 
@@ -57,12 +49,7 @@ export async function listDeletions(client: Client, namespace: string): Promise<
 }
 
 async function keptVolumes(client: Client, namespace: string): Promise<KeptVolume[]> {
-  const [isListed, recorded] = await Promise.all([
-    listsKeptVolumes(client, namespace),
-    recordedVolumes(client, namespace),
-  ]);
-  // The cluster decides what has expired, so allow for a clock that differs.
-  if (!isListed) return recorded.filter(({ hoursLeft }) => hoursLeft > -volumeKeepingLimits.hours);
+  const recorded = await recordedVolumes(client, namespace);
   const { items } = await client.request<{ items: KeptVolume[] }>('GET', `${keptVolumesPath}/${namespace}`);
   return items.map((kept) => {
     const older = recorded.find(({ claim }) => volumeOf(claim) === volumeOf(kept.claim));

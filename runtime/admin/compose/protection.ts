@@ -1,18 +1,14 @@
 // Reads and changes a project's protection.
 
-import { levelSupports } from '../../../cluster/features.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
 import {
   isDisposablePreview,
-  keepPreviewAnnotation,
   protectionPath,
   protectorOf,
 } from '../../../cluster/objects/records/projects/protection.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { readChoices, remember } from '../deploy/live/choices.ts';
-import { askDeployFacts } from '../deploy/surroundings.ts';
 import { namespaceOf } from '../deploy/translate/translate.ts';
 
 export interface Protection {
@@ -36,18 +32,6 @@ export async function readProtection(client: Client, namespace: string): Promise
 
 /** `client` must hold the project's lock. */
 export async function setProtection(client: Client, namespace: string, isProtected: boolean): Promise<void> {
-  if (levelSupports((await askDeployFacts(client, namespace)).level, 'protection-marks'))
-    await client.request(isProtected ? 'PUT' : 'DELETE', `${protectionPath}/${namespace}`);
-  else await markPreview(client, namespace, isProtected);
+  await client.request(isProtected ? 'PUT' : 'DELETE', `${protectionPath}/${namespace}`);
   await remember(client, namespace, { isProtected });
-}
-
-/** Before feature level 11, only a preview has a mark, and only an administrator can change it. */
-async function markPreview(client: Client, namespace: string, isProtected: boolean): Promise<void> {
-  const { isPreview, isDisposable } = await readProtection(client, namespace);
-  if (!isPreview || isDisposable !== isProtected) return;
-  const annotations = { [keepPreviewAnnotation]: isProtected ? 'true' : null };
-  await client.patch(namespaceOf({ namespace }), { metadata: { annotations } }).catch((error: unknown) => {
-    if (!(isProtected && error instanceof ApiError && error.code === 403)) throw error;
-  });
 }

@@ -1,26 +1,14 @@
-// Before feature level 11 the cluster doesn't list its kept volumes, so the project's choices record the deleted claims.
+// Reads the deleted claims that release 0.10.0 recorded in a project's choices.
 
 import { volumeKeepingLimits } from '../../../cluster/limits/kept-volumes.ts';
-import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
-import { lastingMetadataOf } from '../../../cluster/objects/kinds/kept-volumes.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KeptVolume } from '../../../cluster/objects/kinds/kept-volumes.ts';
-import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
 import { readChoices, remember } from '../deploy/live/choices.ts';
 import { kinds } from '../deploy/live/installed.ts';
 
 export const volumeOf = (claim: object): string => textAt(claim, 'spec.volumeName');
-
-export async function recordDeletion(client: Client, claim: KubeObject, time: string): Promise<void> {
-  const { name, namespace = '' } = claim.metadata;
-  const { accessModes, storageClassName, volumeMode, volumeName } = fieldsOf(at(claim, 'spec'));
-  // A claim that was waiting to grow asks for more than its volume has.
-  const requests = at(claim, 'status.capacity') ?? at(claim, 'spec.resources.requests');
-  const spec = { accessModes, storageClassName, volumeMode, volumeName, resources: { requests } };
-  const added = { at: time, claim: { metadata: { name, ...lastingMetadataOf(claim) }, spec } };
-  await record(client, namespace, [...(await recordedVolumes(client, namespace)), added]);
-}
 
 /** Drops the volumes that are back, or their next deletion would be listed under the old time. */
 export async function pruneRecord(client: Client, namespace: string): Promise<void> {

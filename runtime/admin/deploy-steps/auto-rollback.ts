@@ -1,7 +1,6 @@
 // Undoes a failed deployment where the project asks for that, and says what serves afterwards.
 
 import { messageOf } from '../../../cluster/error-message.ts';
-import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { gapMsOf, setAsideAdvice, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
@@ -129,8 +128,6 @@ export function afterError(error: unknown, next: NextRelease, flags: DeployFlags
 
 /** The data rollback, or else why there must be none. */
 async function planData(failed: FailedDeployment, rollback: Rollback): Promise<DataPlan | string> {
-  if (!levelSupports(failed.next.facts.level, 'set-aside-data'))
-    return `an automatic rollback of data needs ${neededLevel('set-aside-data')}`;
   const name = rollback.store.get().operation?.point;
   if (name === undefined) return 'this deployment has no restore point';
   const { setAside: earlier, points } = await listPoints(rollback);

@@ -64,7 +64,6 @@ import { checkPromisedRollback } from './rollback-promise.ts';
 import { judgeSites } from './sites.ts';
 import { isChecked, sitesToCheck, visitBefore } from '../deploy/rollout/site-checks.ts';
 import type { CheckedSite, SiteVerdict } from '../deploy/rollout/site-checks.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import {
   awaitEarlierCopies,
   planPoint,
@@ -248,7 +247,7 @@ async function saveWithSites(
   during: Releases,
   { isUnchanged, ownsOperation }: { isUnchanged: boolean; ownsOperation: boolean },
 ): Promise<CheckedSite[]> {
-  const checksSites = isForRun !== true && levelSupports(facts.level, 'site-options');
+  const checksSites = isForRun !== true;
   const changesPods = during.operation !== undefined || !isUnchanged;
   const workingHosts = ownsOperation ? (during.operation?.workingHosts ?? []) : [];
   // These need no visit, which would hold up the rollback of a site that hangs.

@@ -1,6 +1,5 @@
 // Checks before a deployment whether the automatic rollback that it asks for would be available.
 
-import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { listPoints } from '../backup/points.ts';
 import { entrancesOf, takesRequests } from '../deploy/rollout/entrances.ts';
@@ -52,7 +51,7 @@ export async function checkPromisedRollback(
   const obstacle = historyObstacle(next, outlook);
   if (obstacle !== undefined) return warn(`if this deployment fails, it won't be rolled back, because ${obstacle}`);
   if (migrations.length === 0) return;
-  const reason = setAside ? 'earlier data is still set aside' : dataObstacle(next, outlook);
+  const reason = setAside ? 'earlier data is still set aside' : dataObstacle(outlook);
   if (reason !== undefined)
     warn(
       `if this deployment fails after starting ${migrations.join(' or ')}, it won't be rolled back, ` +
@@ -68,9 +67,8 @@ function historyObstacle({ store }: NextRelease, { unfinished }: Outlook): strin
   return migrated.length > 0 ? `${migrated.join(', ')} may have migrated data in an earlier attempt` : undefined;
 }
 
-function dataObstacle({ facts }: NextRelease, { policy, takesPoint }: Outlook): string | undefined {
+function dataObstacle({ policy, takesPoint }: Outlook): string | undefined {
   if (policy !== 'data') return 'x-shoal.data_rollback is not automatic';
-  if (!levelSupports(facts.level, 'set-aside-data')) return `rolling it back needs ${neededLevel('set-aside-data')}`;
   return takesPoint ? undefined : 'there will be no restore point';
 }
 

@@ -2,7 +2,6 @@
 // to build, pin and inspect. This file does the I/O, while `image-decisions.ts` and `images.ts` in `images/` decide.
 
 import { messageOf } from '../../../cluster/error-message.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { Client } from '../../../sdk/client.ts';
@@ -155,7 +154,6 @@ async function begin(client: Client, request: Request, facts: ClusterFacts, draf
   const sources = {
     stored,
     pull,
-    nodesCanPin: levelSupports(facts.level, 'compose-pods'),
     push: pusher.push,
     superseded: remembered.superseded,
     local: once((image: string) => inspectLocal(image)),
@@ -258,11 +256,11 @@ function pinImage(resolution: Resolution, name: string, builtTags: ReadonlySet<s
 }
 
 async function read(resolution: Resolution, service: PinnedService): Promise<ReadImage> {
-  const { isDryRun, live, sources, pusher } = resolution;
+  const { isDryRun, live, pusher } = resolution;
   const { name, image, workload } = service;
   if (workload === undefined) return { image };
   const isRunning = live.some((each) => imageIn(each) === image);
-  const isNew = !isDryRun && sources.nodesCanPin === true && !isRunning;
+  const isNew = !isDryRun && !isRunning;
 
   let found = pusher.pushed.get(image);
   if (found === undefined) {
@@ -325,11 +323,11 @@ async function withAccounts(
   { name, workload }: PinnedService,
   found: ReadImage,
 ): Promise<ReadImage> {
-  const { request, facts, live, sources } = resolution;
+  const { request, facts, live } = resolution;
   const { config } = found;
   const wanted = accountsNeeded(request.project.services[name] ?? {}, config?.user);
   if (config === undefined || wanted.length === 0) return found;
-  if (request.readAccounts === undefined || sources.nodesCanPin !== true) return found;
+  if (request.readAccounts === undefined) return found;
 
   const noted = live
     .filter((each) => imageIn(each) === found.image)

@@ -1,13 +1,11 @@
 // Gathers what the translation needs to know of the user's computer and of the cluster.
 
 import { statSync } from 'node:fs';
-import type { PeerStatus } from '../../../actors/peer/status.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { domainsPath } from '../../../cluster/objects/network/domain.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
 import { isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
-import { featureLevels } from '../../../cluster/release.ts';
+import { assumedLevel } from '../../../cluster/release.ts';
 import { deployFactsPath } from '../../../cluster/state/projects/deploy-facts.ts';
 import type { DeployFacts } from '../../../cluster/state/projects/deploy-facts.ts';
 import { ApiError } from '../../../sdk/client.ts';
@@ -92,19 +90,12 @@ export const factsWithoutCluster = (namespace: string, choice: ClassChoice): Clu
   trialNamespace: namespace,
 });
 
-/** Before release 0.6.0, only the status has the level. Who may not read it goes by a route that came with 0.5.0. */
+/** A user who may not read the facts gets those that hold in every cluster. */
 export async function askDeployFacts(client: Client, namespace: string): Promise<DeployFacts> {
-  const ask = <T>(path: string): Promise<T | null> =>
-    client.request<T>('GET', path).catch((error: unknown) => {
-      if (error instanceof ApiError && [403, 404].includes(error.code)) return null;
-      throw error;
-    });
-  const facts = await ask<DeployFacts>(`${deployFactsPath}/${namespace}`);
-  if (facts !== null) return facts;
-  const level =
-    (await ask<PeerStatus>('/shoal/v1/status'))?.upgrade?.level ??
-    ((await ask(`${domainsPath}/${namespace}`)) === null ? featureLevels.release04 : featureLevels.release05);
-  return { level, takenPorts: {} };
+  return client.request<DeployFacts>('GET', `${deployFactsPath}/${namespace}`).catch((error: unknown) => {
+    if (error instanceof ApiError && error.code === 403) return { level: assumedLevel, takenPorts: {} };
+    throw error;
+  });
 }
 
 export async function surroundingsOf(compose: Compose, project: Project, facts: ClusterFacts): Promise<Surroundings> {
@@ -146,7 +137,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     isRelayed: facts.isRelayed,
     isPreview: facts.isPreview,
     podRanges: facts.podRanges,
-    isPortable: choice.isOldRelease === true,
+    isPortable: false,
     ingressHasPort80,
     level,
     hasOneNode,

@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto';
 import { sameContent } from '../../../cluster/canonical.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
-import { neededLevel } from '../../../cluster/features.ts';
 import { brief } from '../../../cluster/objects/network/acme.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -98,14 +97,10 @@ export async function installDns(client: Client, { settings, image, credential }
 export async function awaitDnsProgram(client: Client, { previous, settings }: DnsPlan, wait: Wait): Promise<void> {
   try {
     await wait(() => dnsProgramObstacle(client), 'external-dns is running.');
-    const isTested = (await client.get<DnsEndpoint>(dnsEndpoint))?.spec.test !== undefined;
-    if (isTested)
-      await wait(
-        () => testObstacle(client, settings),
-        `Changed the record ${testRecordName(settings)}, and read it back.`,
-      );
-    else
-      await wait(() => Promise.resolve(null), `The credential is not checked: that needs ${neededLevel('dns-test')}.`);
+    await wait(
+      () => testObstacle(client, settings),
+      `Changed the record ${testRecordName(settings)}, and read it back.`,
+    );
   } catch (error) {
     if (previous === undefined) throw error;
     await installDns(client, previous, () => Promise.resolve());

@@ -32,19 +32,12 @@ import {
 import type { Machine, SavedAccess, Session, SessionOptions } from './session.ts';
 import { planRoles, wantedOf } from './roles.ts';
 import type { Candidate, RoleFlags, Roles } from './roles.ts';
-import {
-  checkWitness,
-  finishWitness,
-  planServer,
-  planWitness,
-  priceOfWitness,
-  refuseOldLevel,
-} from '../chores/roles.ts';
+import { checkWitness, finishWitness, planServer, planWitness, priceOfWitness } from '../chores/roles.ts';
 import { unsyncedCopies } from '../chores/volumes.ts';
 import { finishRepeated, runChore, unrecordedChore, withAdvice } from '../chores/chore.ts';
 import type { Chore, ChoreRequest, RepeatFlags } from '../chores/chore.ts';
 import { unstoredPoint } from '../chores/restore-points.ts';
-import { commandLine, recordsChores } from '../chores/records.ts';
+import { commandLine } from '../chores/records.ts';
 import type { Baseline } from '../chores/applications.ts';
 import { problemOf } from '../chores/health.ts';
 
@@ -98,7 +91,7 @@ class QuorumReturned extends Error {}
 /** A run that began without a quorum has neither the lock nor the record, so it restarts no peer of a cluster that works. */
 async function stopIfQuorumReturned(session: AddSession): Promise<void> {
   const site = await openSite(session);
-  if (site !== null && recordsChores(await statusOf(site)) && (await hasQuorumSoon(site)))
+  if (site !== null && (await hasQuorumSoon(site)))
     throw new QuorumReturned('the cluster has a quorum again; run this command again');
 }
 
@@ -394,7 +387,6 @@ async function upkeepSteps(
   };
   const { witness, newServer, servers } = roles;
   const steps = newServer === null ? [] : await planServer(site, newServer, true);
-  if (witness !== null) refuseOldLevel((await statusOf(site)).upgrade?.level);
   if (witness?.is === 'server')
     steps.push(...(await planWitness(site, witness.node, servers.length, { ...options, move, before })));
   if (witness?.is === 'witness') steps.push({ lines: [], run: () => finishWitness(site, witness.node) });

@@ -12,7 +12,6 @@ import { identityScript, ownIdentity } from './survey.ts';
 import { upgradeScript } from './system-upgrade.ts';
 import { rebootHosts } from '../chores/reboot.ts';
 import type { Host, RebootOptions } from '../chores/reboot.ts';
-import { predatesDrain } from '../chores/drain.ts';
 
 export async function rebootMachines(
   destinations: readonly string[],
@@ -42,8 +41,6 @@ async function refuseUnfitCluster(site: ChoreContext, machines: readonly Machine
   const { members, workers = [] } = await statusOf(site);
   const stranger = machines.find((machine) => ![...members, ...workers].some(({ name }) => name === nodeOf(machine)));
   if (stranger !== undefined) throw new Error(`${stranger.connection.destination} is not in this cluster`);
-  const old = members.find(predatesDrain);
-  if (old !== undefined) throw new Error(`${old.name} runs Shoal ${old.version}; upgrade it first, with \`shoal add\``);
   await insist(site, async () => ((await statusOf(site)).quorum ? null : 'the cluster has no quorum'));
 }
 

@@ -2,7 +2,6 @@
 // project, whose passwords the copy's services may not have.
 
 import { messageOf } from '../../../cluster/error-message.ts';
-import { levelSupports } from '../../../cluster/features.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { withDependencies } from '../../admin/compose/lifecycle.ts';
@@ -14,7 +13,6 @@ import { listInstalled } from '../../admin/deploy/live/installed.ts';
 import { sitesToCheck, visitAfter, visitBefore } from '../../admin/deploy/rollout/site-checks.ts';
 import type { CheckedSite } from '../../admin/deploy/rollout/site-checks.ts';
 import { isActive } from '../../admin/deploy/situation.ts';
-import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { computer } from '../../client/computer.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { within } from '../../client/waiting.ts';
@@ -46,17 +44,13 @@ export async function prepareAfterRefresh(
   };
   if (hook !== undefined && !(await podsOf(project, hook.service)).some(isRunning))
     throw new Error(`nothing was changed, because --hook needs ${hook.service} to be running in ${namespace}`);
-  const [services, installed, { level }] = await Promise.all([
-    servicesOf(project),
-    listInstalled(client, namespace),
-    askDeployFacts(client, namespace),
-  ]);
+  const [services, installed] = await Promise.all([servicesOf(project), listInstalled(client, namespace)]);
   const situation = {
     plan: { namespace, claims: [], units: [] },
     installed,
     inFile: services.map(({ label }) => label),
   };
-  const sites = levelSupports(level, 'site-options') ? await visitBefore(client, sitesToCheck(situation, true)) : [];
+  const sites = await visitBefore(client, sitesToCheck(situation, true));
   const serving = services
     .filter(({ workloads, pods }) => workloads.some(isActive) && pods.some(isReady))
     .map(({ label }) => label);

@@ -1,7 +1,6 @@
 // `shoal backup schedule`: sets, shows or ends the cluster's schedule.
 
 import type { PeerStatus } from '../../../actors/peer/status.ts';
-import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import type { BackupDestination, KeptPeriods } from '../../../cluster/objects/records/backups/backup-record.ts';
 import { isPathRepository, withoutCredentials } from '../../../cluster/objects/records/backups/volume-task.ts';
@@ -55,7 +54,6 @@ export async function schedule(flags: ScheduleFlags): Promise<void> {
 
   const change: ScheduleChange = Object.fromEntries(settings);
   await client.json('PATCH', schedulePath, { ...change, dryRun: true }).catch(explainOldPeer);
-  if (Object.values(periods).some(Boolean)) await requirePeriods(client);
   const checked = destination?.repository && {
     ...destination,
     repository: await check(client, destination.repository),
@@ -137,13 +135,6 @@ function periodsText({ keepHourly, keepDaily, keepWeekly }: KeptPeriods): string
   const counts = Object.entries({ hourly: keepHourly, daily: keepDaily, weekly: keepWeekly });
   const parts = counts.flatMap(([period, count]) => (count ? `${count} ${period}` : []));
   return parts.length === 0 ? '' : `, and also ${parts.join(', ')}`;
-}
-
-/** Throws unless the cluster supports hourly, daily and weekly retention, which release 0.6.0 would silently ignore. */
-async function requirePeriods(client: RawClient): Promise<void> {
-  const { upgrade } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
-  if (!levelSupports(upgrade?.level ?? 0, 'restore-points'))
-    throw new Error(`keeping backups by hours, days or weeks needs ${neededLevel('restore-points')}`);
 }
 
 async function awaitBackup(client: RawClient, requestedAtMs: number): Promise<void> {

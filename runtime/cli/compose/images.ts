@@ -1,6 +1,5 @@
 // `shoal compose pull` and `build`. Neither changes a service: the next `up` or `run` uses their images.
 
-import { levelSupports } from '../../../cluster/features.ts';
 import { fullName, parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import { openProject } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
@@ -13,7 +12,6 @@ import { inspectLocal } from '../../admin/deploy/images/local-images.ts';
 import { draftOf } from '../../admin/deploy/prepare.ts';
 import { buildOnly } from '../../admin/deploy/resolve-images.ts';
 import { selectServices } from '../../admin/deploy/compose/selection.ts';
-import { askCluster } from '../../admin/deploy/surroundings.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
 import { computer } from '../../client/computer.ts';
 import { locked } from './terminal.ts';
@@ -48,7 +46,6 @@ export async function pull(names: readonly string[], flags: PullFlags): Promise<
     await claimNamespace(client, namespace, name);
     /** The nodes may have credentials that this computer lacks. */
     async function askNode(image: string, error: Error): Promise<string | Error> {
-      if (!levelSupports((await askCluster(client, namespace)).level, 'compose-pods')) return error;
       const answer = await inspectOnNode(client, {
         image,
         namespace,

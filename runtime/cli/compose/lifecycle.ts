@@ -1,6 +1,5 @@
 // `shoal compose stop`, `start`, `restart` and `down`.
 
-import { levelSupports } from '../../../cluster/features.ts';
 import { hostsOf } from '../../../cluster/objects/network/ingress.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
@@ -23,7 +22,6 @@ import { openReleases } from '../../admin/deploy/releases/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
 import { projectRemoved } from '../../admin/deploy/releases/releases.ts';
 import { mayRun } from '../../admin/deploy/live/stop.ts';
-import { askDeployFacts } from '../../admin/deploy/surroundings.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import { computer } from '../../client/computer.ts';
@@ -231,9 +229,8 @@ async function confirmDown(
   { services, installed, claims, isProtected, isDisposable }: Removal,
   flags: DownFlags,
 ): Promise<boolean> {
-  const { client, namespace, name } = project;
-  const keepsVolumes =
-    isProtected && !isDisposable && levelSupports((await askDeployFacts(client, namespace)).level, 'kept-volumes');
+  const { name } = project;
+  const keepsVolumes = isProtected && !isDisposable;
   const sites = installed.filter(
     (each) =>
       each.kind === kinds.ingress.kind && isOurs(each) && services.some(({ label }) => label === serviceOf(each)),

@@ -1,16 +1,14 @@
 // `shoal chore`: lists the unfinished chores, and cancels one.
 
-import { neededLevel } from '../../../cluster/features.ts';
 import { cordonOwnerOf, patchingWarning } from '../../../cluster/objects/records/nodes/chores.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
-import { endAttempt, listChores, recordsChores } from '../../admin/chores/records.ts';
-import { insist, nodesOf, openSavedSite, statusOf } from '../../admin/chores/site.ts';
+import { endAttempt, listChores } from '../../admin/chores/records.ts';
+import { insist, nodesOf, openSavedSite } from '../../admin/chores/site.ts';
 import type { ClientFlags } from '../../client/requests.ts';
 import { table } from '../../client/table.ts';
 
 export async function list(flags: ClientFlags): Promise<void> {
   const site = await openSavedSite(flags);
-  if (!recordsChores(await statusOf(site))) throw new Error(`a record of chores needs ${neededLevel('chores')}`);
   const rows = (await listChores(site.api))
     .filter(({ isObsolete }) => !isObsolete)
     .map(({ metadata, phase, sinceMs, spec }) => [metadata.name, phase, rfc3339(sinceMs), spec.command]);

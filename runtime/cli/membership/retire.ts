@@ -26,7 +26,7 @@ import type { LeaveFlags } from './leave.ts';
 import { missingCopy } from '../../admin/chores/volumes.ts';
 import { runChore, unrecordedChore } from '../../admin/chores/chore.ts';
 import type { Chore, RepeatFlags } from '../../admin/chores/chore.ts';
-import { choreNameOf, commandLine, recordsChores } from '../../admin/chores/records.ts';
+import { choreNameOf, commandLine } from '../../admin/chores/records.ts';
 import type { Step } from '../../admin/chores/steps.ts';
 import type { RawClient } from '../../client/requests.ts';
 import { choresPath } from '../../../cluster/objects/records/nodes/chores.ts';
@@ -82,7 +82,7 @@ const peersNamed = ({ members, workers = [] }: PeerStatus, names: readonly strin
 
 /** An earlier attempt may have removed the nodes, and not have checked the applications. */
 async function isUnfinished(client: RawClient, status: PeerStatus, nodes: readonly string[]): Promise<boolean> {
-  if (!status.quorum || !recordsChores(status)) return false;
+  if (!status.quorum) return false;
   const { items } = await client.json<{ items: ChoreRecord[] }>('GET', choresPath);
   return items.some(({ metadata }) => metadata.name === choreNameOf({ kind: 'leave', nodes }));
 }

@@ -5,7 +5,6 @@ import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { secretFromToken, tokenFromSecret } from '../../../cluster/join.ts';
 import type { Secret } from '../../../cluster/objects/types.ts';
 import { humanDuration } from '../../../cluster/objects/values/time.ts';
-import { levelSupports, neededLevel } from '../../../cluster/features.ts';
 import { workerTokenIn, workerTokenSecret } from '../../../cluster/workers/tokens.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
@@ -24,12 +23,6 @@ const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 export async function createToken(flags: ClientFlags & { readonly ttl: number; readonly worker?: boolean; readonly witness?: boolean }): Promise<void> {
   // Only administrators may read the status.
   const client = openClient(flags), status = await client.json<PeerStatus>('GET', '/shoal/v1/status').catch(() => null);
-  if (flags.worker === true && status !== null && !levelSupports(status.upgrade?.level ?? 0, 'workers')) {
-    throw new Error(`workers need ${neededLevel('workers')}`);
-  }
-  if (flags.witness === true && status !== null && !levelSupports(status.upgrade?.level ?? 0, 'witnesses')) {
-    throw new Error(`a witness needs ${neededLevel('witnesses')}`);
-  }
   const token = await makeToken(client, flags.ttl, flags.worker, flags.witness), address = status && virtualJoinAddress(status);
   // Scripts take the token from the standard output.
   computer().console.log(token);

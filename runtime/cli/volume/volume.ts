@@ -88,7 +88,7 @@ export function leftoverTable(files: readonly Leftover[], volumes: readonly Volu
 
 const leftoverAdvice = '`shoal volume salvage` starts a claim from such a file, and `shoal volume prune` deletes it.';
 
-function page({ volumes, tasks, leftovers = [] }: VolumeList): string {
+function page({ volumes, tasks, leftovers = [] }: Omit<VolumeList, 'nodes'>): string {
   const sorted = volumes.toSorted((a, b) => ((a.claim ?? a.name) < (b.claim ?? b.name) ? -1 : 1));
   const rows = sorted.map((volume) => [
     volume.claim ?? volume.name,

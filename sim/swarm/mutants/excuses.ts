@@ -45,13 +45,6 @@ const byExcuse: Partial<Record<ExcuseName, Omit<Mutant, 'area'>>> = {
       },
     ],
   },
-  'old-feature-level': {
-    name: 'level-stays-old',
-    oracle: 'data-reads-back',
-    draw: { classes: ['upgrade'], users: ['keeper'] },
-    what: 'the feature level stays as it is after every peer has been upgraded',
-    edits: [{ file: 'actors/member/membership/activation.ts', find: "!== 'hold'", replace: "=== 'hold'" }],
-  },
   'short-rollback': {
     name: 'odd-copy-wins',
     oracle: 'promotes-in-sync-only',

@@ -5,9 +5,7 @@
 
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { KubeObject } from '../../../cluster/objects/types.ts';
-import { featureLevels } from '../../../cluster/release.ts';
 import { budgetOfNode, stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
-import { levelOf } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { timeCalm } from '../../world/calm.ts';
 import type { World } from '../../world/world.ts';
@@ -87,7 +85,7 @@ export function startHoarder(client: UserClient, world: World, options: UserOpti
 
   function hoard(project: Project): void {
     const { path } = project;
-    const isReady = levelOf(history.state) >= featureLevels.release05 && stateLimit(history.state) !== null;
+    const isReady = stateLimit(history.state) !== null;
     if (isOver()) return;
     if (!isReady || pods().length < replicas) return client.later(1_000, () => hoard(project));
     const configMap = (name: string, text: string): Call =>

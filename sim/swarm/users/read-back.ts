@@ -7,9 +7,8 @@ import { localVolumeOf, storage } from '../../../cluster/objects/kinds/storage.t
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { isFinished, taskLabel } from '../../../cluster/objects/records/backups/volume-task.ts';
-import { featureLevels } from '../../../cluster/release.ts';
 import { leftoversOf } from '../../../cluster/state/volumes/leftovers.ts';
-import { levelOf, supports } from '../../../cluster/state/level.ts';
+import { levelOf } from '../../../cluster/state/level.ts';
 import { allVolumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import { allTasks, groupedTasks } from '../../../cluster/state/backups/volume-tasks.ts';
@@ -45,21 +44,12 @@ export function readBack(
 ): () => boolean {
   const { replication, equipment, plan } = world;
   const view = viewOfState(world.checker.history.state);
-  const hasLevel = (): boolean => levelOf(world.checker.history.state) >= featureLevels.release04;
   /** The highest level that every peer's process supports. One that has missed its restart still runs the old release. */
   const supportedLevel = (): number =>
     Math.min(
       ...world.machines.map(({ life, release, lost }) => (lost ? 0 : ((life?.release ?? release)?.maxLevel ?? 0))),
     );
-  const mayStayOld = (): boolean =>
-    plan.faults.some(({ kind }) => kind === 'upgrade') && supportedLevel() < featureLevels.release04;
   const isLevelDue = (): boolean => supportedLevel() > levelOf(world.checker.history.state);
-  /** A run with upgrades may end below the feature level of restores, votes and retained volumes. */
-  function isCurrent(): boolean {
-    if (!mayStayOld() || hasLevel()) return true;
-    world.excuse('old-feature-level');
-    return false;
-  }
   const podsPath = `/api/v1/namespaces/${namespace}/pods`;
   const pods = (): readonly Pod[] => view.list<Pod>(resources.pods, namespace);
   const volumeOf = (claim: string): PersistentVolume | null =>
@@ -124,7 +114,7 @@ export function readBack(
       allVolumeHealth(world.checker.history.state).some(
         ({ name, copies }) => name === volume && copies.some(({ state }) => state === 'Suspect'),
       );
-    if (counts().length === 0 || !isCurrent()) return;
+    if (counts().length === 0) return;
     if (replication.filesOf(volume).some(({ isGone }) => isGone)) return world.excuse('copy-on-lost-node');
     yield* answered(post(`${volumesPath}/compare`, { volume }));
     while (counts().length > 0) {
@@ -206,19 +196,17 @@ export function readBack(
       const volume = volumeOf(metadata.name);
       const files = replication.filesOf(volume?.metadata.name ?? '');
       const isWhole = files.length > 0 && !files.some(({ isGone }) => isGone);
-      if (isWhole && volume?.spec.persistentVolumeReclaimPolicy === 'Retain' && isCurrent())
-        yield* recreate(metadata.name, volume);
+      if (isWhole && volume?.spec.persistentVolumeReclaimPolicy === 'Retain') yield* recreate(metadata.name, volume);
       expected.set(metadata.name, null);
       insist(client, post(podsPath, readerOf(metadata.name)));
     }
     const backups = restores();
-    const hasGroups = supports(world.checker.history.state, 'namespace-restores');
-    const group = hasGroups && backups.length > 1 ? backups.slice(0, client.random.between(2, 3)) : [];
+    const group = backups.length > 1 ? backups.slice(0, client.random.between(2, 3)) : [];
     const groupStatus = group.length > 0 ? yield* restoreTogether(group) : 0;
     for (const [at, { claim, request, blocks }] of backups.entries()) {
       const status = at < group.length ? groupStatus : yield* answered(request);
       if (view.get(storage.claims, namespace, claim) === null) {
-        if (isCurrent()) world.report(oracle, `a restore was refused with status ${status}`);
+        world.report(oracle, `a restore was refused with status ${status}`);
         continue;
       }
       expected.set(claim, blocks);

@@ -15,7 +15,6 @@ export const excuses = {
   'copy-destroyed': { page: volumes, says: 'Its file is gone, its disk or QEMU daemon has failed' },
   'too-few-copies-left': { page: volumes, says: 'Writes wait while fewer copies than this are in sync' },
   'copy-on-lost-node': { page: volumes, says: 'A node stays away for five minutes' },
-  'old-feature-level': { page: 'reference/feature-levels.md', says: 'Votes and scrubs among the copies of a volume' },
   'short-rollback': {
     page: volumes,
     says: 'If only one copy is affected, the next comparison repairs it from the majority',
@@ -33,7 +32,6 @@ export const excuses = {
   'all-members-moved': { page: 'operating/workers.md', says: 'If all members have new addresses, restart the worker' },
   'wrong-clock': { page: 'operating/cluster.md', says: '| Clocks | Synchronized.' },
   'node-stalled': { page: 'operating/failures.md', says: 'stops, evictions and updates of mounted files come late' },
-  'no-path-probes-yet': { page: 'reference/feature-levels.md', says: 'Probes of the paths between nodes' },
   'peer-seems-dead': { page: 'internals/network.md', says: 'Nodes that gossip takes for dead are not probed' },
   'most-paths-broken': { page: 'guides/networking.md', says: 'A node whose probes fail on most paths leaves out only' },
   'ready-time-ahead': { page: 'guides/workloads.md', says: "counted from the time on its node's clock" },

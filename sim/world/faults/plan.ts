@@ -267,7 +267,7 @@ export function drawPlan(seed: number, options: PlanOptions): FaultPlan {
     // Back-off after crashes and failed pulls takes up to five minutes by itself.
     boundMs: stormy ? 480_000 : 150_000,
     classes, ...drawWorld(createRandom(hash32(seed, 0xfa017)), peers, classes.includes('clocks')),
-    ...drawCore(seed, peers, classes, stressed ? focusedCoreOneIn : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users, classes.includes('upgrade')), ...workers > 0 && { workers },
+    ...drawCore(seed, peers, classes, stressed ? focusedCoreOneIn : 2), ...users === 'all' ? {} : { users }, setup: drawSetup(seed, users), ...workers > 0 && { workers },
     ...witnessPeer !== null && { witnessPeer },
     faults: faults.sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : 1)),
   };

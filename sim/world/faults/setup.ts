@@ -2,7 +2,6 @@
 
 import { budgetLimits } from '../../../cluster/limits/budget.ts';
 import { createRandom, hash32 } from '../../../cluster/random.ts';
-import { thisRelease } from '../../../cluster/release.ts';
 
 export const schedulerPolicies = ['random', 'best-fit', 'dot-product', 'packing', 'custom'] as const;
 
@@ -21,7 +20,7 @@ export interface ClusterSetup {
   /** Containers get /etc/hosts and /etc/resolv.conf. */
   readonly etcFiles?: true;
   readonly scheduler?: (typeof schedulerPolicies)[number];
-  /** The feature level of the release that `upgrade` faults start from. Default: 1. */
+  /** Only in saved plans, and ignored: `upgrade` faults start from the previous release. */
   readonly previousLevel?: number;
   /** Of the pod network. Default: `auto`, which has no WireGuard. */
   readonly backend?: 'adaptive' | 'wireguard';
@@ -33,14 +32,12 @@ export interface ClusterSetup {
 }
 
 /** Signing tokens and writing files for every pod is slow, so most runs do without. */
-export function drawSetup(seed: number, users: 'all' | readonly string[], upgrades: boolean): ClusterSetup {
+export function drawSetup(seed: number, users: 'all' | readonly string[]): ClusterSetup {
   const random = createRandom(hash32(seed, 0x73657475));
   const has = (user: string): boolean => users === 'all' || users.includes(user);
   const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
   const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
-  const previousLevel = thisRelease.maxLevel - (random.chance(1, 3) ? random.between(2, thisRelease.maxLevel - 1) : 1);
-  // The release before an upgrade may have no WireGuard.
-  const backend = upgrades ? undefined : (['adaptive', 'adaptive', 'wireguard'] as const)[random.below(4)];
+  const backend = (['adaptive', 'adaptive', 'wireguard'] as const)[random.below(4)];
   const equipment = Object.entries(equipmentOfUsers).flatMap(([user, needed]) => (has(user) ? needed : []));
   return {
     ...(backend && { backend }),
@@ -50,6 +47,5 @@ export function drawSetup(seed: number, users: 'all' | readonly string[], upgrad
     ...(users !== 'all' &&
       has('hoarder') && { budgetBytes: budgetLimits.unitBytes, smallestPeer: random.between(1, 3) }),
     ...(scheduler && { scheduler }),
-    ...(upgrades && { previousLevel }),
   };
 }

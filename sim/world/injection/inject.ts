@@ -16,7 +16,7 @@ import { noFaults } from '../ports/containers.ts';
 import { diskFailure } from '../world.ts';
 import { backUp } from './restore.ts';
 import type { World } from '../world.ts';
-import { releasesOf } from '../upgrade.ts';
+import { releases } from '../upgrade.ts';
 import { lieInWait } from './ambush.ts';
 
 /** Schedules every fault of the world's plan: all of it, so that what is scheduled later comes later. */
@@ -224,7 +224,7 @@ function roll(world: World, fault: FaultOf<'roll' | 'upgrade'>): End {
     if (isOver || peer === undefined) return;
     const release = hold(world, peer);
     down.add(release);
-    if (fault.kind === 'upgrade') world.machine(peer).release = releasesOf(world.plan)[fault.to];
+    if (fault.kind === 'upgrade') world.machine(peer).release = releases[fault.to];
     world.retire(peer);
     heap.at(heap.nowMs() + everyMs / 2, () => { if (down.delete(release)) release(); });
     heap.at(heap.nowMs() + everyMs, () => turn(n + 1));

@@ -21,7 +21,6 @@ import {
 } from '../../../../cluster/objects/records/volumes/volume-use.ts';
 import type { VolumeUse } from '../../../../cluster/objects/records/volumes/volume-use.ts';
 import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import { createRecorder } from '../../../core/recorder.ts';
@@ -124,7 +123,7 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
   function reportMissing(volume: PersistentVolume): void {
     readings.delete(volume.metadata.name);
     const hadData = volume.metadata.annotations?.[dataAnnotation] === 'created';
-    if (!hadData || isDataMissing(volume) || !supports(services.state(), 'volume-use')) return;
+    if (!hadData || isDataMissing(volume)) return;
     services.submit([updateOp(storage.volumes, volume, withUse(volume, missingUse))], null, () => {});
   }
 
@@ -145,7 +144,7 @@ export function createClaimMeter(services: PeerServices): ClaimMeter | null {
           `The volume holds ${mebibytes(use.usedBytes)} on node ${node}, more than its size of ${volumeSize(volume)}`,
         );
     }
-    if (supports(services.state(), 'volume-use') && hasDrifted(recordedUse(volume), use)) {
+    if (hasDrifted(recordedUse(volume), use)) {
       next = withUse(next, useText(use));
       if (!isOver && fullnessOf(use) !== null) warn('VolumeNearlyFull', `The volume ${fullnessOf(use)}`);
     }

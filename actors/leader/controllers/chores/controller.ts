@@ -5,7 +5,6 @@ import { epochOf } from '../../../../cluster/log/recover.ts';
 import { choreRecords, cordonOwnerOf, keepsMarks } from '../../../../cluster/objects/records/nodes/chores.ts';
 import type { ChoreRecord } from '../../../../cluster/objects/records/nodes/chores.ts';
 import type { Lease, Node } from '../../../../cluster/objects/types.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import {
   choreLockKey,
   choresIn,
@@ -18,7 +17,6 @@ import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import type { PeerServices } from '../../../core/services.ts';
-import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { advanceChore } from './machine.ts';
 import type { ChoreEvent } from './machine.ts';
@@ -36,7 +34,6 @@ export function createChoreController(services: PeerServices): ControllerDefinit
   }
 
   function reconcile(state: State, _: string, { nowWallMs }: ReconcileContext): Reconciliation {
-    if (!supports(state, 'chores')) return nothing;
     const lease = get<Lease>(state, choreLockKey);
     const lockVersion = lease?.metadata.resourceVersion ?? '';
     const lock = { holder: lease?.spec?.holderIdentity, version: lockVersion, silenceMs: silenceOf(lockVersion) };

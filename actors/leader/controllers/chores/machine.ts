@@ -6,7 +6,6 @@ import type { Op } from '../../../../cluster/objects/commands.ts';
 import { deleteOp, updateOp } from '../../../../cluster/objects/objects.ts';
 import { choreRecords } from '../../../../cluster/objects/records/nodes/chores.ts';
 import type { ChoreRecord } from '../../../../cluster/objects/records/nodes/chores.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { choreLockKey, choresIn, revokeChoreLock } from '../../../../cluster/state/nodes/chores.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 
@@ -57,7 +56,6 @@ export function advanceChore(
 
 /** Stops the chore that is under way, even one that is still making its plan and has no record. */
 export function displaceChores(state: State, nowWallMs: number): Op[] {
-  if (!supports(state, 'chores')) return [];
   const ops = choresIn(state).flatMap((chore) => advanceChore(state, chore, 'displaced', nowWallMs));
   return [...ops.filter(({ key }) => key !== choreLockKey), ...revokeChoreLock(state)];
 }

@@ -21,7 +21,6 @@ import { parseImageName } from '../../../../cluster/objects/records/images/image
 import { spareImages, sparesKeyOf } from '../../../../cluster/objects/records/images/spare-images.ts';
 import type { SpareImage, SpareImages } from '../../../../cluster/objects/records/images/spare-images.ts';
 import type { Node, Pod, Secret } from '../../../../cluster/objects/types.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { mobilityOf } from '../../../../cluster/state/mobility.ts';
 import { begunWith, dependents, get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import { imagesToStart, isBuiltIn, sparesOnNode } from '../../../../cluster/state/images/spare-images.ts';
@@ -112,7 +111,6 @@ function reconcile(state: State, key: ObjectKey, { newUid, nowWallMs }: Reconcil
     images = imagesOf(state, pods, pullSecrets),
     owner = pod && controllerOf(pod);
   if (!pod || !owner || images.length === 0) return stored === null ? nothing : writeOne(deleteOp(spareImages, stored));
-  if (!supports(state, 'spare-images')) return later;
 
   const isSame = sameContent(images, stored?.images),
     before = (stored?.holders ?? []).map((holder) => (isSame ? holder : { node: holder.node, isReady: false }));

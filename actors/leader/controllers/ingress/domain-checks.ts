@@ -14,7 +14,6 @@ import type { Secret } from '../../../../cluster/objects/types.ts';
 import { domainAt, domainKey, domainsIn, versionOf } from '../../../../cluster/state/ingress/domains.ts';
 import { ingressClassKey, readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import type { Proxy } from '../../../../cluster/state/ingress/ingress.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
@@ -58,7 +57,7 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
       return record === null ? nothing : { steps: [{ ops: [deleteOp(domainRecords, record)] }] };
     }
     if (services.host?.ports.visits === undefined) return nothing;
-    if (!supports(state, 'domain-checks') || (!checks.has(host) && checks.size >= checkedMax)) {
+    if (!checks.has(host) && checks.size >= checkedMax) {
       return { steps: [], requeueAfterMs: checkMsMin };
     }
     const version = versionOf(state, domain);

@@ -24,7 +24,6 @@ import {
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { floatingIpAt, floatingIpSettingsOf, usesFloatingIps } from '../../../../cluster/state/network/floating-ips.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import {
   internalRanges,
   networkAccessOf,
@@ -156,7 +155,7 @@ function reconcile(state: State, cleared: ClearedStatuses, nowWallMs: number, ea
         : allotment === undefined
           ? assignNodes(state, service, holders)
           : assignFloating(state, service, allotment, holders);
-    if (assignment !== null) steps.push(...publish(state, service, assignment, nowWallMs));
+    if (assignment !== null) steps.push(...publish(service, assignment, nowWallMs));
   }
   for (const service of ours) each.attempt(resources.services, service, () => serve(service));
   const { reason, message } = contested;
@@ -353,15 +352,14 @@ function addressesOf({ metadata }: Service, lists: readonly Nodes[]): readonly s
   return [...addresses];
 }
 
-function publish(state: State, service: Service, assignment: Assignment, nowWallMs: number): readonly Step[] {
+function publish(service: Service, assignment: Assignment, nowWallMs: number): readonly Step[] {
   const { addresses, reason, message } = assignment;
   // The nodes serve only the ports listed here, so one that is added later gets no traffic until it is granted.
   const ports = (service.spec.ports ?? []).map(({ port, protocol = 'TCP' }) => ({ port, protocol }));
-  const granted = supports(state, 'port-guards') ? { ports } : {};
   const ready = addresses.length > 0;
   const condition = { type: conditionType, status: ready ? 'True' : 'False', reason, message } as const;
   const status = {
-    loadBalancer: ready ? { ingress: addresses.map((ip) => ({ ip, ipMode: 'VIP', ...granted })) } : {},
+    loadBalancer: ready ? { ingress: addresses.map((ip) => ({ ip, ipMode: 'VIP', ports })) } : {},
     conditions: withCondition(service.status?.conditions, condition, rfc3339(nowWallMs)),
   };
   if (sameContent(status, service.status)) return [];

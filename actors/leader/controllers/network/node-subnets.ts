@@ -23,7 +23,6 @@ import {
 import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
 import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { backendOf, subnetShortage } from '../../../../cluster/state/network/network-settings.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { contentsOf } from '../../../../cluster/state/state.ts';
@@ -81,7 +80,7 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
       const podCIDR = formatSubnet(subnet);
       const spec = { ...withoutTaint(node), podCIDR, podCIDRs: [podCIDR] };
       update(node, spec);
-    } else if (needsTaint(state, node)) {
+    } else if (needsTaint(node)) {
       update(node, {
         ...node.spec,
         taints: [...(node.spec?.taints ?? []), { key: lacksSubnetTaint, effect: 'NoSchedule' }],
@@ -104,9 +103,9 @@ function assignSubnets(state: State, _: string, context: ReconcileContext): Reco
 const isTainted = ({ spec }: Node): boolean => spec?.taints?.some(({ key }) => key === lacksSubnetTaint) === true;
 const hasStaleTaint = (node: Node): boolean => isTainted(node) && !needsSubnet(node);
 
-/** Host processes need no subnet. A leader of an earlier release would never remove the taint. */
-function needsTaint(state: State, node: Node): boolean {
-  return !lacksEngine(node) && !isTainted(node) && supports(state, 'network-settings');
+/** Host processes need no subnet. */
+function needsTaint(node: Node): boolean {
+  return !lacksEngine(node) && !isTainted(node);
 }
 
 function withoutTaint({ spec: { taints = [], ...spec } = {} }: Node): NonNullable<Node['spec']> {

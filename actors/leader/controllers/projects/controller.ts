@@ -14,7 +14,6 @@ import {
 import type { ProjectRuns, ServiceEnd } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { parseTime, rfc3339 } from '../../../../cluster/objects/values/time.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { namespaceUidOf, servicePodsIn } from '../../../../cluster/state/projects/project-runs.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -84,7 +83,7 @@ export function createProjectController({
       if (change.type === 'DELETED' && [resources.namespaces, resources.nodes].includes(resource))
         return recordKeys(state);
       const service = resource === resources.pods ? composeServiceOf(pod) : undefined;
-      if (service === undefined || !pod.spec.nodeName || !supports(state, 'kept-logs')) return [];
+      if (service === undefined || !pod.spec.nodeName) return [];
       const key = projectRunsKey(namespace),
         { nodes = [], ends = [] } = unwritten.get(key) ?? {},
         cause = removalCause(state, change);

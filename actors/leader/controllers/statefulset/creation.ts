@@ -25,7 +25,6 @@ import { awaitsUpdate, isBelowPartition, isWanted, newStatefulPod, podName } fro
 import type { PodsByOrdinal } from './plan.ts';
 import type { Versions } from './versions.ts';
 import { markAlwaysFenced } from '../../../../cluster/objects/records/nodes/fencing.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 
 const user = controllerUser('statefulset-controller');
 
@@ -74,7 +73,7 @@ export function podCreationSteps(
         : versions.update;
     const pod = newStatefulPod(set, ordinal, version, context);
     const denied = namesake === null ? metadataProblem(pod) : alreadyExists(podResource, pod.metadata.name);
-    if (denied === null) pods.push(supports(state, 'fencing') ? markAlwaysFenced(pod) : pod);
+    if (denied === null) pods.push(markAlwaysFenced(pod));
     else failures.push({ ops: [], denied, refused: warningOf(set, 'FailedCreate', `${action(pod)} failed error: `) });
   }
   const creation: Creation = {

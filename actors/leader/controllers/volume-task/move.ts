@@ -30,7 +30,6 @@ import { separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 import { withConfinedMark } from '../../../../cluster/api/admission/confinement.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { dataJournalAnnotation, writeThroughAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
 
 export function advanceMove(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
@@ -60,7 +59,7 @@ function prepare(state: State, task: MoveTask, helper: Pod | null, context: Reco
   if (!isActive(helper))
     return fail(task, `its helper pod was stopped: ${helper.status?.message ?? 'it was deleted'}`, context);
   if (task.precopy === 'wanted') return nothing;
-  if (isReady(helper) && task.precopy === undefined && supports(state, 'precopies'))
+  if (isReady(helper) && task.precopy === undefined)
     return writeOne(updateOp(volumeTasks, task, { ...task, precopy: 'wanted' }));
   if (isReady(helper) || task.precopy === 'done') {
     const waiting = awaitIrreplaceablePod(state, task, context);
@@ -83,8 +82,8 @@ function newTarget(state: State, task: MoveTask, { newUid, nowWallMs }: Reconcil
     // inherit this.
     annotations: {
       [selectedNodeAnnotation]: task.node ?? '',
-      ...(supports(state, 'precopies') && { [writeThroughAnnotation]: 'never' }),
-      ...(supports(state, 'optional-data-journal') && { [dataJournalAnnotation]: 'false' }),
+      [writeThroughAnnotation]: 'never',
+      [dataJournalAnnotation]: 'false',
     },
   };
   const spec = {

@@ -30,7 +30,6 @@ import {
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { isNodeReady } from '../../../../cluster/state/backups/volume-tasks.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
 import {
   endPoint,
@@ -72,7 +71,7 @@ function withTimeCounted(record: PointRecord): PointRecord {
 
 function advance(state: State, record: PointRecord, point: RestorePoint, nowWallMs: number): readonly Op[] {
   const { backups, helpers } = tasksOfPoint(state, point);
-  const loss = point.capturedAtMs !== undefined && supports(state, 'lasting-snapshots') && { lostAtMs: nowWallMs };
+  const loss = point.capturedAtMs !== undefined && { lostAtMs: nowWallMs };
   const fail = (message: string): Op[] =>
     endPoint(state, record, { ...point, ...loss, phase: 'failed', message }, nowWallMs);
   if (backups.length < point.parts.length) return fail('it was cancelled');
@@ -88,7 +87,7 @@ function advance(state: State, record: PointRecord, point: RestorePoint, nowWall
   if (uploading.some(({ phase }) => phase !== 'uploading'))
     return point.gapMs === undefined ? [] : [updatePoint(record, withoutGap(point))];
   const isFixed = !uploading.some((task) => needsQuiet(state, task));
-  if (isFixed && point.gapMs === undefined && supports(state, 'joint-snapshots'))
+  if (isFixed && point.gapMs === undefined)
     return [updatePoint(record, { ...point, ...gapOf(point, backups, nowWallMs) })];
   return finish(state, record, point, nowWallMs);
 }

@@ -23,7 +23,6 @@ import {
   volumeTasks,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { ReplaceTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { pointRecordOf } from '../../../../cluster/state/backups/restore-points.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
@@ -137,7 +136,7 @@ function obstacleOf(state: State, task: ReplaceTask): string | null {
 /** Why there is no room for the new volume. The application runs on the old one meanwhile, so nothing waits for room. */
 function shortageOf(state: State, task: ReplaceTask): string | null {
   const target = moveTargetClaim(state, task);
-  if (target === null || !supports(state, 'task-shortages')) return null;
+  if (target === null) return null;
   const subject = `there is no room for a second volume of ${task.claim.name}`;
   const filling = unfinishedTask(state, 'restore', target.metadata.uid);
   if (filling?.lacksRoom === true) return `${subject} ${filling.message}`;

@@ -35,7 +35,6 @@ import {
   boundVolumesOf,
   needsAttachment,
 } from '../../../../cluster/state/volumes/csi.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { PeerServices } from '../../../core/services.ts';
@@ -120,7 +119,6 @@ function reconcile(
   context: ReconcileContext,
   hasLeft: (attachment: VolumeAttachment) => boolean,
 ): Reconciliation {
-  if (!supports(state, 'csi')) return { steps: [], requeueAfterMs: csiLimits.detachRecheckMs };
   const steps: Step[] = [];
   let awaitsRemoval = false;
   for (const attachment of attachmentsOfVolume(state, name).filter((each) => isManaged(each) && !isDeleting(each))) {

@@ -2,11 +2,9 @@
 // An existing class of either name is never changed, and an existing default class stays the default.
 
 import { defaultStorageClass } from '../../../../cluster/api/admission/defaultclass.ts';
-import { replicatedLimits } from '../../../../cluster/limits/replicated-volumes.ts';
 import { createOp, newborn } from '../../../../cluster/objects/objects.ts';
 import { replicatedClassName, replicatedProvisioner } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { classKey, localProvisioner, storage } from '../../../../cluster/objects/kinds/storage.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition } from '../controller.ts';
@@ -24,9 +22,6 @@ export const defaultClassController: ControllerDefinition = {
     const isLocal = key === localClassKey,
       name = isLocal ? 'local' : replicatedClassName;
     if (get(state, classKey(name)) !== null) return nothing;
-    // A new feature level changes no object, so nothing else would wake this key.
-    if (!isLocal && !supports(state, 'replicated-volumes'))
-      return { steps: [], requeueAfterMs: replicatedLimits.provisionRetryMs };
     const annotations = { 'storageclass.kubernetes.io/is-default-class': String(defaultStorageClass(state) === null) };
     return writeOne(
       createOp(

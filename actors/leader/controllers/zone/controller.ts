@@ -24,7 +24,6 @@ import { isIpv6 } from '../../../../cluster/objects/values/ipv6.ts';
 import { acmeSettingsOf } from '../../../../cluster/state/ingress/acme.ts';
 import { domainKey, domainsIn } from '../../../../cluster/state/ingress/domains.ts';
 import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { countVisits } from '../../../../cluster/state/work.ts';
@@ -85,14 +84,13 @@ export function createZoneController(services: PeerServices): ControllerDefiniti
       forget();
       return { steps: record === null ? [] : [{ ops: [deleteOp(zoneRecords, record)] }] };
     }
-    if (!supports(state, 'dns-zone')) return { steps: [], requeueAfterMs: rereadMs };
     const stored = get<DnsEndpoint>(state, dnsEndpointKey);
     const refused = chooseTargets(state, settings, stored);
     const all = [...watches.values()].sort(byHost);
     const verdicts = [...all.flatMap((watch) => verdictFor(state, watch) ?? []), ...refused].sort(byHost);
     readDue(state, settings, context);
     const recordTTL = dnsProviders[settings.provider].ttlSeconds;
-    const test = supports(state, 'dns-test') ? nextTest(state, settings, stored?.spec.test, context) : undefined;
+    const test = nextTest(state, settings, stored?.spec.test, context);
     const endpoints = [...all, { host: testRecordName(settings), targets: test?.targets ?? [] }].flatMap((each) =>
       [...Map.groupBy(each.targets, recordTypeOf)].map(([recordType, targets]) => ({
         dnsName: each.host,

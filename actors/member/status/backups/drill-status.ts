@@ -12,7 +12,6 @@ import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import type { DrillStatus } from '../../../../cluster/protocol/drills.ts';
 import { plannedClaims } from '../../../../cluster/state/backups/backup-claims.ts';
 import { reachableNodes } from '../../../../cluster/state/images/images.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
@@ -25,7 +24,7 @@ export type Drills = Omit<DrillRecord, keyof KubeObject>;
  */
 export function drillsOf(state: State): Drills | null {
   const repository = get<BackupRecord>(state, backupRecordKey(null))?.schedule?.repository;
-  if (!repository || !supports(state, 'drills')) return null;
+  if (!repository) return null;
   const record = get<DrillRecord>(state, drillRecordKey);
   if (record?.repository === repository.id) return record;
   const intervalMs = record === null ? drillLimits.intervalMsDefault : record.intervalMs;

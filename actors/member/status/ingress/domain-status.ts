@@ -15,12 +15,10 @@ import {
 } from '../../../../cluster/state/ingress/domains.ts';
 import type { Domain } from '../../../../cluster/state/ingress/domains.ts';
 import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
-import { supports } from '../../../../cluster/state/level.ts';
 import { pageErrorOf, pageOf } from '../../../../cluster/state/ingress/pages.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { CertificateStatus } from '../../../peer/status.ts';
-import { neededLevel } from '../../../../cluster/features.ts';
 
 export interface JudgedDomain extends DomainStatus {
   /** What makes it fail or wait. Each has its own kind of problem. */
@@ -111,9 +109,6 @@ function verdict(
     return { state: 'Failing', cause: 'secret', message };
   }
   if (isCurrent) return { state: 'Serving', message: '' };
-  if (!supports(state, 'domain-checks')) {
-    return { state: 'NotChecked', message: `Checks need ${neededLevel('domain-checks')}.` };
-  }
   return record === null && state.objects.count(domainRecords) >= domainLimits.checkedMax
     ? { state: 'NotChecked', message: `Shoal checks at most ${domainLimits.checkedMax} domains.` }
     : { state: 'Checking', message: '' };

@@ -25,13 +25,7 @@ export function upgradeStatus(
       return liveness === 'alive' ? [] : [{ name, reason: 'is unreachable' }];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { level, nextLevel: nextLevel(state, members), mode, waitingFor };
-}
-
-/** A cluster that has skipped a release goes straight to the highest level that all its members support. */
-export function nextLevel(state: State, members: readonly { readonly name: string }[]): number {
-  const supported = members.map(({ name }) => releaseOfNode(nodeOf(state, name))?.maxLevel ?? 0);
-  return Math.max(levelOf(state) + 1, Math.min(...supported));
+  return { level, nextLevel: level + 1, mode, waitingFor };
 }
 
 export function supportsNextLevel(state: State, member: string): boolean {

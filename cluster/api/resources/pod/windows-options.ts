@@ -8,7 +8,7 @@ import type { Errors } from '../shared/validate.ts';
 const owners = ['', 'initContainers[].', 'containers[].', 'ephemeralContainers[].'];
 
 /** The paths, within a pod's spec, of the Windows options that set anything. */
-export function windowsOptionsIn(spec: unknown): string[] {
+function windowsOptionsIn(spec: unknown): string[] {
   const paths: string[] = [];
   for (const owner of owners) {
     eachAt(spec, `${owner}securityContext.windowsOptions`, (options, path) => {

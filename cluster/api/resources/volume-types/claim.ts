@@ -9,7 +9,6 @@ import { isReplicatedVolume } from '../../../objects/kinds/replicated-class.ts';
 import { claimKey, isClaimBound, localVolumeOf, volumeKey } from '../../../objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../objects/kinds/storage.ts';
 import type { Node } from '../../../objects/types.ts';
-import { levelOf } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
 import { planCsiVolume } from './csi.ts';
 import { modeMismatch } from './mounts.ts';
@@ -90,7 +89,7 @@ function planPersistentVolume(
   const local = localVolumeOf(volume);
   if (local === null)
     return { error: `Shoal can't mount volume "${name}"; use a local, hostPath or nfs volume, or a CSI driver` };
-  const mustExist = !isUnused(volume, context.pod, levelOf(context.state));
+  const mustExist = !isUnused(volume, context.pod);
   return {
     source: { kind: 'local', handle: local.handle, mustExist },
     readOnly: spec.csi?.readOnly ?? false,

@@ -8,8 +8,6 @@ import type { PersistentVolume } from '../../../objects/kinds/storage.ts';
 import { rfc3339 } from '../../../objects/values/time.ts';
 import type { VolumeSources } from '../../../objects/volumes.ts';
 import type { CsiSource } from '../../../ports/volumes.ts';
-import { finishUpgradeHint } from '../../../release.ts';
-import { supports } from '../../../state/level.ts';
 import { get } from '../../../state/query.ts';
 import { nameErrors } from '../shared/names.ts';
 import { invalidEach, required } from '../shared/validate.ts';
@@ -88,7 +86,6 @@ function planCsi(declared: Declared, context: VolumeContext): VolumePlan | Unava
       isBlock,
       readOnly,
     } = declared;
-  if (!supports(state, 'csi')) return { error: `CSI volumes need Shoal 0.3.0 on every member; ${finishUpgradeHint}` };
   const spec = get<CsiDriver>(state, csiDriverKey(driver))?.spec;
   const mode = isInline ? 'Ephemeral' : 'Persistent',
     modes = spec?.volumeLifecycleModes ?? ['Persistent'];

@@ -19,20 +19,3 @@ export function releaseOfNode(node: Node | null): ReportedRelease | null {
   const [, version, level] = /\+shoal\.([\w.-]{1,64})\.level(\d{1,3})$/.exec(text) ?? [];
   return version === undefined ? null : { version, maxLevel: Number(level) };
 }
-
-const upgradedFromKey = 'shoal.dev/upgraded-from';
-
-/**
- * Whether the node runs the early build of 0.1.0 (commit 041e98e), or came from it and may be rolled back to it.
- * That build has no volumes, probes or CA rotation, and unlike the later one it sets no runtime label.
- */
-export function isFromEarlyBuild(node: Node): boolean {
-  const { labels, annotations } = node.metadata;
-  if (annotations?.[upgradedFromKey] !== undefined) return true;
-  return labels?.['shoal.dev/runtime'] === undefined && releaseOfNode(node) === firstRelease;
-}
-
-/** What a peer adds to the Node that it finds when it starts. */
-export function upgradeAnnotations(stored: Node): Readonly<Record<string, string>> {
-  return isFromEarlyBuild(stored) ? { [upgradedFromKey]: '041e98e' } : {};
-}

@@ -5,7 +5,6 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { withAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { featureLevels } from '../../../../cluster/release.ts';
 import { ApiError } from '../../../../sdk/client.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { withIncidentalsOf } from './incidentals.ts';
@@ -55,12 +54,7 @@ export async function keepingPods(
  * restart, because containers that 0.4.0 created may keep data outside any volume.
  */
 function workloadsAsOfRelease04(project: Project, surroundings: Surroundings): Manifest[] {
-  const asBefore = {
-    ...surroundings,
-    configOf: () => undefined,
-    level: featureLevels.release04,
-    dropsUnnamedVolumes: true,
-  };
+  const asBefore = { ...surroundings, configOf: () => undefined, isOfRelease04: true };
   return translate(project, asBefore).plan.units.map(({ workload }) => withAt(workload, 'metadata.annotations', {}));
 }
 

@@ -1,6 +1,5 @@
 // Finds the configuration of an image: in the notes of a workload that runs it, in the user's Docker, or on a node.
 
-import { levelSupports } from '../../../../cluster/features.ts';
 import { parseImageName } from '../../../../cluster/objects/records/images/image-name.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
@@ -10,7 +9,6 @@ import { serviceOf, workloadsIn } from '../live/installed.ts';
 import { mayRun } from '../live/stop.ts';
 import type { ClusterFacts } from '../surroundings.ts';
 import type { Manifest } from '../translate/context.ts';
-import { lackOf } from '../translate/context.ts';
 import { imageIn, notesOf, viewsOf } from '../translate/deployed.ts';
 import type { KnownConfig } from '../translate/deployed.ts';
 
@@ -45,10 +43,8 @@ export function createImageReader(client: Client, facts: ClusterFacts, options: 
     if (noted && !pull) return { image, config: noted };
     const local = await inspectLocal(name),
       isHere = local?.digests.includes(digest ?? '') === true,
-      isRunning = live.some((each) => imageIn(each) === image),
-      canAsk = levelSupports(facts.level, 'compose-pods');
-    if (isHere && (isRunning || !options.mustPull || !canAsk)) return { image, config: local.config };
-    if (!canAsk) return { image, problem: `pull it on this computer; otherwise ${lackOf('compose-pods')}` };
+      isRunning = live.some((each) => imageIn(each) === image);
+    if (isHere && (isRunning || !options.mustPull)) return { image, config: local.config };
     const holder = facts.pods.find((pod) => mayRun(pod) && serviceOf(pod) === serviceOf(workload as KubeObject));
     options.step(`reading ${name} on a node`);
     const { timeoutMs } = options,

@@ -12,7 +12,6 @@ import type { Choices } from '../live/choices.ts';
 import type { LocalImage } from './local-images.ts';
 import { containerIn, imageIn } from '../translate/deployed.ts';
 import type { ComposeService } from '../translate/project.ts';
-import { messageOf } from '../../../../cluster/error-message.ts';
 
 export interface ImageSources {
   /** As `knownImagesOf` gives them. */
@@ -21,8 +20,6 @@ export interface ImageSources {
   readonly stored: ImageList['items'];
   /** Ask the registries again, even about tags that are running. */
   readonly pull: boolean;
-  /** A node can report the digest of an image that only the nodes can pull. */
-  readonly nodesCanPin?: boolean;
   /** Null if the user's Docker lacks the image. */
   local(image: string): Promise<Omit<LocalImage, 'config'> | null>;
   /** Undefined if the registry doesn't say. */
@@ -95,12 +92,10 @@ export async function pin(
     if (own !== undefined)
       sources.warn(`${image} is deployed as your Docker has it; --pull takes the one that its registry has now`);
     return withDigest(own ?? newest);
-  } catch (error) {
+  } catch {
     if (local !== null && (running === undefined || wasPushed)) return withDigest(await sources.push(image));
     // Without a digest, a node is asked for it.
-    if (running === undefined || sources.nodesCanPin) return image;
-    sources.warn(`can't get the digest of ${image}, so it stays as it is: ${messageOf(error)}`);
-    return running;
+    return image;
   }
 }
 

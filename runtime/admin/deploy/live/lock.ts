@@ -1,6 +1,5 @@
 // Lets one command at a time change a project. The lock is a Lease in the project's namespace.
 
-import { levelSupports } from '../../../../cluster/features.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { deployFactsPath } from '../../../../cluster/state/projects/deploy-facts.ts';
 import type { DeployFacts } from '../../../../cluster/state/projects/deploy-facts.ts';
@@ -88,5 +87,5 @@ async function supportsFences(client: Client, namespace: string): Promise<boolea
     if (error instanceof ApiError && [403, 404].includes(error.code)) return null;
     throw error;
   });
-  return facts !== null && levelSupports(facts.level, 'project-fences');
+  return facts !== null;
 }

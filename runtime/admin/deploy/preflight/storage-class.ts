@@ -22,8 +22,6 @@ export interface ClassChoice {
   readonly whyNot?: string;
   /** It counts on nodes that haven't said yet whether they can hold copies. */
   readonly isTentative?: boolean;
-  /** The peer predates `shoal deploy`, and so do its Services. */
-  readonly isOldRelease?: boolean;
   /** Set if the class is for two servers. */
   readonly pair?: Pair | undefined;
 }
@@ -37,8 +35,6 @@ export async function chooseClass(client: Client): Promise<ClassChoice> {
     listIfAllowed<Node>(client, nodeKind),
   ]);
   if (typeof listing === 'string') return { whyNot: listing };
-  if (listing.nodes === undefined)
-    return { whyNot: 'the peer is too old to say which nodes can hold copies', isOldRelease: true };
   const witnesses = new Set(nodes?.filter(isWitnessNode).map(({ metadata }) => metadata.name));
   const excluded = new Set([...witnesses, ...(nodes ?? []).filter(refusesCopies).map(({ metadata }) => metadata.name)]);
   const reports = listing.nodes.filter(({ name }) => !excluded.has(name));

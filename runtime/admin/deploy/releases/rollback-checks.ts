@@ -4,7 +4,6 @@ import { namesIn } from '../../../../cluster/api/access/podreferences.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import { passwordAnnotation } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
-import { levelSupports } from '../../../../cluster/features.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { storedImagesFor } from '../images/images.ts';
 import { inspectOnNode } from '../images/inspect-image.ts';
@@ -49,7 +48,7 @@ const secretsNamedBy = ({ workload, network }: Unit): string[] => [
 async function missingImages(
   client: Client,
   { namespace, units }: Plan,
-  { pods, level }: ClusterFacts,
+  { pods }: ClusterFacts,
   { isThorough, timeoutMs, step }: CheckOptions,
 ): Promise<string[]> {
   const running = pods
@@ -60,7 +59,7 @@ async function missingImages(
     const wasPushed = notesOf(view)?.config?.id !== undefined;
     return !running.includes(image) && !image.startsWith('shoal.dev/') && (isThorough || wasPushed);
   });
-  if (doubtful.length === 0 || !levelSupports(level, 'compose-pods')) return [];
+  if (doubtful.length === 0) return [];
   const stored = await storedImagesFor(client, namespace);
   const answers = doubtful.map(async ([image, workload]) => {
     if (stored.some(({ digest }) => image.endsWith(`@${digest}`))) return [];

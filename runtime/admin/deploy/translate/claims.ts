@@ -4,10 +4,10 @@ import { drillCommandAnnotation } from '../../../../cluster/objects/records/back
 import { compareQuantities, quantityValue } from '../../../../cluster/objects/quantity.ts';
 import {
   innerAnnotation,
-  lackOf,
+  needsShoal,
   managedByLabel,
   manager,
-  mayUse,
+  mayUseShoal,
   objectName,
   pathAnnotation,
   sourceAnnotation,
@@ -131,11 +131,10 @@ function dataJournalAnnotations(
   const key = 'x-shoal.data_journal';
   if (given === undefined || given === null) return {};
   // An interpolated variable is always a string.
-  if (given === true || given === 'true')
-    return mayUse(surroundings, 'database-volumes') ? { [dataJournalAnnotation]: 'true' } : {};
+  if (given === true || given === 'true') return mayUseShoal(surroundings) ? { [dataJournalAnnotation]: 'true' } : {};
   if (given !== false && given !== 'false') findings.refuse(key, 'expected true or false');
-  else if (mayUse(surroundings, 'optional-data-journal')) return { [dataJournalAnnotation]: 'false' };
-  else findings.warn(key, `ignored: ${lackOf('optional-data-journal')}`);
+  else if (mayUseShoal(surroundings)) return { [dataJournalAnnotation]: 'false' };
+  else findings.warn(key, `ignored: ${needsShoal}`);
   return {};
 }
 

@@ -4,7 +4,16 @@
 import { at } from '../../../../cluster/objects/fields.ts';
 import { boundaryLabel } from '../../../../cluster/objects/kinds/network-policy.ts';
 import { boundaryPeers } from '../../../../cluster/objects/network/boundary-peers.ts';
-import { lackOf, managedByLabel, manager, mayUse, metadataOf, objectName, runOfLabel, selectorOf } from './context.ts';
+import {
+  needsShoal,
+  managedByLabel,
+  manager,
+  mayUseShoal,
+  metadataOf,
+  objectName,
+  runOfLabel,
+  selectorOf,
+} from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 
 interface OpenPort {
@@ -44,7 +53,7 @@ export function boundariesOf(context: ServiceContext, published: readonly OpenPo
 }
 
 function obstacleIn({ service, surroundings }: ServiceContext): string | null {
-  if (!mayUse(surroundings, 'previews')) return lackOf('previews');
+  if (!mayUseShoal(surroundings)) return needsShoal;
   if (surroundings.isRelayed === true) return 'a node has no pod network';
   return service.network_mode === 'host' ? "this service is on the host's network" : null;
 }

@@ -2,7 +2,7 @@
 // It is never inferred, because two databases on one folder destroy it.
 
 import { at } from '../../../../cluster/objects/fields.ts';
-import { lackOf, mayUse } from './context.ts';
+import { needsShoal, mayUseShoal } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { isNamed } from './mounts.ts';
 import type { Mount } from './project.ts';
@@ -18,7 +18,7 @@ export function mayShareVolumes(context: ServiceContext, written: readonly Mount
     context.warn('volumes', `concurrent_writers has no effect, because it isn't set for ${unmarked.join(', ')}`);
     return false;
   }
-  if (mayUse(surroundings, 'concurrent-writers')) return true;
-  context.warn('volumes', `concurrent_writers is ignored: ${lackOf('concurrent-writers')}`);
+  if (mayUseShoal(surroundings)) return true;
+  context.warn('volumes', `concurrent_writers is ignored: ${needsShoal}`);
   return false;
 }

@@ -1,6 +1,6 @@
 // A service's container: its command, variables, limits, health check and hooks.
 
-import { lackOf, mayUse, unlessEmpty } from './context.ts';
+import { needsShoal, mayUseShoal, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
 import { hiddenValuesOf, literal } from './hidden-values.ts';
@@ -133,8 +133,8 @@ export function stopSignalOf(context: ServiceContext): string | undefined {
   if (given === undefined) return undefined;
   const name = `SIG${given.toUpperCase().replace(/^SIG/, '')}`;
   const signal = [...signalNumbers].find(([each, number]) => each === name || `${number}` === given)?.[0];
-  if (signal !== undefined && mayUse(context.surroundings, 'compose-pods')) return signal;
-  const reason = signal === undefined ? `there is no signal "${given}"` : lackOf('compose-pods');
+  if (signal !== undefined && mayUseShoal(context.surroundings)) return signal;
+  const reason = signal === undefined ? `there is no signal "${given}"` : needsShoal;
   if (signal !== 'SIGTERM') context.warn('stop_signal', `ignored: ${reason}`);
   return undefined;
 }

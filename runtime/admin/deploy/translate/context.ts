@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { canonicalText } from '../../../../cluster/canonical.ts';
-import { features, levelSupports } from '../../../../cluster/features.ts';
+import { levelOfFeature, levelSupports } from '../../../../cluster/features.ts';
 import type { Feature } from '../../../../cluster/features.ts';
 import type { FileOwner } from '../../../../cluster/objects/records/projects/file-owners.ts';
 import { objectName } from '../../../../cluster/objects/records/projects/object-name.ts';
@@ -48,8 +48,8 @@ export interface Surroundings {
   readonly isDraft?: boolean;
   /** The cluster's feature level. Undefined without a cluster. */
   readonly level?: number | undefined;
-  /** Leaves unnamed volumes inside their containers, as release 0.4.0 did. */
-  readonly dropsUnnamedVolumes?: boolean;
+  /** Translates as release 0.4.0 did, for comparison with its running pods. Unnamed volumes stay in their containers. */
+  readonly isOfRelease04?: boolean;
   /** The project's Deployments and Jobs, as `viewsOf` gives them. */
   readonly workloads?: readonly (KubeObject | Manifest)[];
   /** Some node has no pod network, so its peer relays connections. */
@@ -72,12 +72,16 @@ export interface Surroundings {
 
 export type FolderKind = 'data' | 'config';
 
-/** Whether the objects may rely on a feature of Shoal. */
-export const mayUse = ({ level = 0, isPortable }: Surroundings, feature: Feature): boolean =>
-  !isPortable && levelSupports(level, feature);
+/** Whether the objects may rely on what Shoal adds to Kubernetes. */
+export const mayUseShoal = ({ isPortable, isOfRelease04 }: Surroundings): boolean => !isPortable && !isOfRelease04;
 
-export const lackOf = (feature: Feature): string =>
-  `this needs a Shoal cluster at feature level ${features[feature].level}`;
+export const needsShoal = 'this needs a Shoal cluster';
+
+/** Whether the objects may rely on a feature that waits for the end of an upgrade. */
+export const mayUse = (surroundings: Surroundings, feature: Feature): boolean =>
+  mayUseShoal(surroundings) && levelSupports(surroundings.level ?? 0, feature);
+
+export const lackOf = (feature: Feature): string => `${needsShoal} at feature level ${levelOfFeature(feature)}`;
 
 export interface ExistingClaim {
   readonly className: string | undefined;

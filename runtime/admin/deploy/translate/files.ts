@@ -5,7 +5,7 @@ import { posix, resolve } from 'node:path';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { keyWithOwner } from '../../../../cluster/objects/records/projects/file-owners.ts';
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { hashOf, lackOf, liveWorkloadOf, mayUse, metadataOf, unlessEmpty } from './context.ts';
+import { hashOf, needsShoal, liveWorkloadOf, mayUseShoal, metadataOf, unlessEmpty } from './context.ts';
 import type { LocalFile, Manifest, ServiceContext } from './context.ts';
 import { copyTargetsOf, mountTargetsOf, notesOf, volumesPath } from './deployed.ts';
 import type { Notes } from './deployed.ts';
@@ -117,7 +117,7 @@ function mayKeepModes(context: ServiceContext, copies: readonly Copy[]): boolean
       context.warn(key, `${target} loses its mode or owner, so every user in the container may read it; ${reason}`);
     return false;
   }
-  if (!mayUse(surroundings, 'file-owners')) return decline(lackOf('file-owners'));
+  if (!mayUseShoal(surroundings)) return decline(needsShoal);
   const live = liveWorkloadOf(surroundings, name);
   const runsOnOpenCopies =
     !notesOf(live)?.keepsModes && affected.some(({ target }) => copyTargetsOf(live).includes(target));

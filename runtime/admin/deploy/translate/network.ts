@@ -13,7 +13,7 @@ import {
   hashOf,
   managedByLabel,
   manager,
-  mayUse,
+  mayUseShoal,
   metadataOf,
   objectName,
   runOfLabel,
@@ -179,7 +179,7 @@ function clientAddressOf(context: ServiceContext): {
   const asked = at(context.service['x-shoal'], 'client_address'),
     hidden = 'appear to have a private address, outsiders too',
     remedy = "x-shoal.client_address: true serves the ports only on its pods' nodes, with the real address";
-  const fallsBack = asked === undefined && mayUse(context.surroundings, 'compose-pods');
+  const fallsBack = asked === undefined && mayUseShoal(context.surroundings);
   if (isRelayed) context.warn('ports', `clients of a node without a pod network ${hidden}`);
   else if (asked === false) context.warn('ports', `clients ${hidden}`);
   else if (asked === undefined && !fallsBack) context.warn('ports', `clients ${hidden}; ${remedy}`);
@@ -212,7 +212,7 @@ function addressingOf(
   return {
     annotations: unlessEmpty({
       ...(!isHeadless && { [allPortsAnnotation]: 'true' }),
-      ...(!isHeadless && mayUse(context.surroundings, 'compose-networks') && { [unreadyFallbackAnnotation]: 'true' }),
+      ...(!isHeadless && mayUseShoal(context.surroundings) && { [unreadyFallbackAnnotation]: 'true' }),
       ...(aliases.length > 0 && { [dnsAliasAnnotation]: aliases.join() }),
     }),
     spec: isHeadless ? { clusterIP: 'None' } : { ports: listed },
@@ -228,7 +228,7 @@ function aliasesOf(context: ServiceContext, own: string, spellings: readonly str
   const asked = [...new Set(spellings.map((each) => each.toLowerCase()))].filter(
     (each) => each !== own && !domains.includes(each),
   );
-  const aliases = mayUse(surroundings, 'compose-networks')
+  const aliases = mayUseShoal(surroundings)
     ? asked.filter((each) => serviceNameFor(each) === own)
     : asked.filter((each) => each.replaceAll('_', '-') === own).slice(0, 1);
   for (const name of asked.filter((each) => surroundings.isPortable || !aliases.includes(each)))

@@ -2,7 +2,7 @@
 
 import { devicesAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { volumeGroupOf, volumesOf } from './claims.ts';
-import { lackOf, managedByLabel, manager, mayUse, objectName, serviceLabel, unlessEmpty } from './context.ts';
+import { needsShoal, managedByLabel, manager, mayUseShoal, objectName, serviceLabel, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import type { ComposeService } from './project.ts';
 
@@ -78,7 +78,7 @@ export function devicesOf(context: ServiceContext): { annotations: object; volum
   const isOnEveryNode = devices.every((entry) => /^\/dev\/(net\/tun|fuse):/.test(entry));
   if (nodeOf(context.service) === undefined && !isOnEveryNode)
     context.refuse('devices', `devices belong to one node; ${tieAdvice}`);
-  else if (!mayUse(context.surroundings, 'compose-pods')) context.refuse('devices', lackOf('compose-pods'));
+  else if (!mayUseShoal(context.surroundings)) context.refuse('devices', needsShoal);
   return {
     annotations: { [devicesAnnotation]: devices.join(',') },
     volumes: [{ name: 'devices', hostPath: { path: '/dev', type: 'Directory' } }],

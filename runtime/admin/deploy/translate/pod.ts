@@ -6,7 +6,7 @@ import {
   isHostsName,
 } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { nameError } from '../../../../cluster/objects/values/names.ts';
-import { lackOf, mayUse, objectName, unlessEmpty } from './context.ts';
+import { needsShoal, mayUseShoal, objectName, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { nodeOf, placementOf, tieAdvice } from './placement.ts';
 import { networkOwnerOf } from './project.ts';
@@ -89,8 +89,7 @@ export function hostGatewayOf(context: ServiceContext): object {
   if (names.length === 0) return {};
   for (const name of names.filter((each) => !isHostsName(each)))
     context.refuse('extra_hosts', `"${name}" is not a host name`);
-  if (!mayUse(context.surroundings, 'compose-networks'))
-    context.refuse('extra_hosts', `host-gateway: ${lackOf('compose-networks')}`);
+  if (!mayUseShoal(context.surroundings)) context.refuse('extra_hosts', `host-gateway: ${needsShoal}`);
   else if (nodeOf(context.service) === undefined)
     context.warn(
       'extra_hosts',

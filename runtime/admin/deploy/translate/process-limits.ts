@@ -8,7 +8,7 @@ import {
   processLimitsError,
 } from '../../../../cluster/objects/records/projects/process-limits.ts';
 import type { ProcessLimits, Ulimit } from '../../../../cluster/objects/records/projects/process-limits.ts';
-import { lackOf, liveWorkloadOf, mayUse, unlessEmpty } from './context.ts';
+import { needsShoal, liveWorkloadOf, mayUseShoal, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { containerIn, notesOf, viewsOf } from './deployed.ts';
 import type { ComposeService } from './project.ts';
@@ -27,8 +27,8 @@ export function serviceLimitsOf(context: ServiceContext): ProcessLimits | undefi
   if (cpuShares !== 0) byKey.set('cpu_shares', { cpuShares });
   if (ulimits.length > 0) byKey.set('ulimits', { ulimits });
 
-  if (!mayUse(surroundings, 'process-limits')) {
-    for (const key of byKey.keys()) context.warn(key, `ignored: ${lackOf('process-limits')}`);
+  if (!mayUseShoal(surroundings)) {
+    for (const key of byKey.keys()) context.warn(key, `ignored: ${needsShoal}`);
     return undefined;
   }
   const live = liveWorkloadOf(surroundings, context.name);

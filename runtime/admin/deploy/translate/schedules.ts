@@ -7,7 +7,7 @@ import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
 import { shoalKey } from '../../../../cluster/objects/keys.ts';
 import { finishOnSuccessAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { scheduleLabel } from '../../../../cluster/objects/records/projects/schedules.ts';
-import { lackOf, managedByLabel, manager, mayUse, objectName, runOfLabel, selectorOf, unlessEmpty } from './context.ts';
+import { managedByLabel, manager, objectName, runOfLabel, selectorOf, unlessEmpty } from './context.ts';
 import type { Findings, Manifest, ServiceContext } from './context.ts';
 import { containerIn } from './deployed.ts';
 import { literal, warnOfOpenTexts } from './hidden-values.ts';
@@ -58,13 +58,14 @@ export function schedulesOf(context: ServiceContext, isOneOff: boolean): Schedul
   return unlessEmpty(schedules);
 }
 
-function obstacleTo({ service, surroundings }: ServiceContext, given: unknown, isOneOff: boolean): string | null {
+function obstacleTo({ service }: ServiceContext, given: unknown, isOneOff: boolean): string | null {
   if (typeof given !== 'object' || Array.isArray(given) || typeof at(given, 'cron') === 'string')
     return "expected names with their settings, such as {nightly: {cron: '0 3 * * *', command: ./clean-up}}";
   if (isOneOff)
     return 'this service is a one-off, which runs at every deployment; to run only on a schedule, set deploy.replicas: 0 and remove `restart`';
-  if (networkOwnerOf(service) !== undefined) return "a run is a new pod, which can't join another service's network";
-  return surroundings.isPortable || mayUse(surroundings, 'schedules') ? null : lackOf('schedules');
+  return networkOwnerOf(service) === undefined
+    ? null
+    : "a run is a new pod, which can't join another service's network";
 }
 
 function parseSchedule(name: string, settings: unknown, findings: Findings): Schedule {

@@ -2,7 +2,7 @@
 
 import { isProcessImage } from '../../../../actors/agents/pod/runtime-fit.ts';
 import { claimName } from './claims.ts';
-import { hashOf, mayUse, metadataOf } from './context.ts';
+import { hashOf, mayUseShoal, metadataOf } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { notesAnnotation } from './deployed.ts';
 import { claimVolumesOf, isNamed, volumeMountOf } from './mounts.ts';
@@ -32,7 +32,7 @@ export function seedOf(context: ServiceContext, workload: string): Seed | undefi
   if (mounts.length === 0) return undefined;
   // There is nothing to copy, and a node without a container engine couldn't run the Job.
   if (isProcessImage(surroundings.imageOf(name))) return undefined;
-  const needsShell = !mayUse(surroundings, 'compose-pods');
+  const needsShell = !mayUseShoal(surroundings);
   const program = needsShell ? ['/bin/sh', '-c', script] : [moverPath],
     pairs = mounts.flatMap(({ target }, index) => [target, `${root}/${index}`]);
   const container = {

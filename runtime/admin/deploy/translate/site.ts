@@ -12,7 +12,7 @@ import {
   siteCheckAnnotation,
   stickyAnnotation,
 } from '../../../../cluster/objects/network/site.ts';
-import { lackOf, mayUse } from './context.ts';
+import { needsShoal, mayUseShoal } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
 import { mainServiceOf } from './site-paths.ts';
@@ -90,15 +90,15 @@ function isOn(context: ServiceContext, key: string): boolean {
 }
 
 function isSupported(context: ServiceContext, key: string): boolean {
-  if (mayUse(context.surroundings, 'site-options')) return true;
-  context.warn(`x-shoal.${key}`, `ignored: ${lackOf('site-options')}`);
+  if (mayUseShoal(context.surroundings)) return true;
+  context.warn(`x-shoal.${key}`, `ignored: ${needsShoal}`);
   return false;
 }
 
 function checkOf(context: ServiceContext): string | undefined {
   const value = valueOf(context, 'check', true);
   if (value === true) return undefined;
-  if (value === false) return mayUse(context.surroundings, 'site-options') ? checkOff : undefined;
+  if (value === false) return mayUseShoal(context.surroundings) ? checkOff : undefined;
   if (typeof value === 'string' && isCheckPath(value)) return isSupported(context, 'check') ? value : undefined;
   context.refuse('x-shoal.check', 'expected false, or a path such as /health, in ASCII and without spaces');
   return undefined;
@@ -133,7 +133,7 @@ function passwordSecretOf(context: ServiceContext, isPublished: boolean): Manife
 }
 
 function whyNotEnforced({ service, surroundings }: ServiceContext, isPublished: boolean): string | null {
-  if (!mayUse(surroundings, 'site-options')) return lackOf('site-options');
+  if (!mayUseShoal(surroundings)) return needsShoal;
   if (service.network_mode === 'host') return "on the host's network, visitors can reach the service directly";
   return isPublished ? '`ports` publishes the same port without it; list that port under `expose` instead' : null;
 }

@@ -142,7 +142,7 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
   /** As in Compose, an unnamed volume is whatever the container before it had at that path. */
   function ownVolumes(name: string, service: ComposeService): Mount[][] {
     const unnamed =
-      surroundings.dropsUnnamedVolumes === true ? [] : unnamedMountsOf(service, surroundings.configOf?.(name)?.volumes);
+      surroundings.isOfRelease04 === true ? [] : unnamedMountsOf(service, surroundings.configOf?.(name)?.volumes);
     if (unnamed.length === 0) return [];
     return Array.from({ length: Math.max(1, replicasOf(name, service)) }, (_, index) =>
       unnamed.map((mount) => {

@@ -7,7 +7,7 @@ import { mayShareVolumes } from './concurrent-writers.ts';
 import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
-import { hashOf, liveWorkloadOf, mayUse, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
+import { hashOf, liveWorkloadOf, mayUseShoal, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { isNamed, mountsOf } from './mounts.ts';
@@ -113,14 +113,14 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const { deploy = {} } = service;
   if (deploy.mode?.startsWith('global'))
     context.refuse('deploy.mode', 'set deploy.replicas instead; they are spread over the nodes');
-  const hasFeatures = mayUse(surroundings, 'compose-pods');
+  const isForShoal = mayUseShoal(surroundings);
   const before = surroundings.workloads?.find(
     ({ kind, metadata }) => kind === 'Deployment' && metadata.name === objectName(context.name),
   );
   const alwaysRestarts = before !== undefined && (notesOf(before) ?? { alwaysRestarts: true }).alwaysRestarts === true;
   const policy =
     deploy.restart_policy === undefined ? (service.restart ?? 'no') : (deploy.restart_policy.condition ?? 'any');
-  const finishes = hasFeatures && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
+  const finishes = isForShoal && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
   const reach = reachOf(context),
     isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0);
   warnOfUnusedValues(context, isOneOff);
@@ -142,10 +142,8 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     ...(probe !== undefined &&
       'tcpSocket' in probe &&
       otherPorts.length > 0 &&
-      mayUse(surroundings, 'compose-networks') && {
-        [readyPortsAnnotation]: otherPorts.slice(0, readyPortsMax).join(','),
-      }),
-    ...(hasFeatures && { [dockerResolverAnnotation]: 'true' }),
+      mayUseShoal(surroundings) && { [readyPortsAnnotation]: otherPorts.slice(0, readyPortsMax).join(',') }),
+    ...(isForShoal && { [dockerResolverAnnotation]: 'true' }),
     ...(finishes && !isOneOff && { [finishOnSuccessAnnotation]: 'true' }),
   });
   const lifecycle = lifecycleOf(context, { warmUp: overlaps && probe === undefined, drain: overlaps });

@@ -3,16 +3,13 @@
 import { isReady } from '../facts/phases.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
-import { featureLevels } from '../../../../cluster/release.ts';
-import { levelOf } from '../../../../cluster/state/level.ts';
 import { firstFinding, lasting } from './audit.ts';
 import type { Audit, AuditContext } from './audit.ts';
 
 /** These can make peers take each other for dead, and then they don't probe the path. */
 const gossipFaults = ['flap', 'links', 'clog', 'swizzle', 'cut-leader', 'cut-elected', 'ring', 'partition'];
 
-export function auditPaths({ nodes, plan, drift, nowMs, history }: AuditContext): Audit {
-  const startsOld = plan.faults.some(({ kind }) => kind === 'upgrade');
+export function auditPaths({ nodes, plan, drift, nowMs }: AuditContext): Audit {
   return {
     unsettled() {
       const live = nodes().filter(({ lost }) => !lost);
@@ -40,9 +37,7 @@ export function auditPaths({ nodes, plan, drift, nowMs, history }: AuditContext)
             ? null
             : `the node still routes ${route.name} to ${name} (run ${run}), although its pods can't reach that node`;
         }),
-        (startsOld && levelOf(history.state) < featureLevels.nodeHealth && 'no-path-probes-yet') ||
-          (isGossipHit && 'peer-seems-dead') ||
-          (2 * silent.length >= servers.length - 1 && 'most-paths-broken'),
+        (isGossipHit && 'peer-seems-dead') || (2 * silent.length >= servers.length - 1 && 'most-paths-broken'),
       );
     },
   };

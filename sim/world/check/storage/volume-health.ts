@@ -6,8 +6,6 @@ import { resources } from '../../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
-import { featureLevels } from '../../../../cluster/release.ts';
-import { levelOf } from '../../../../cluster/state/level.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { volumeHealth } from '../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -24,7 +22,7 @@ export function createVolumeHealthCheck(
   /** Since when a request has waited on a volume that was called usable. */
   const hiddenSinceMs = new WeakMap<object, number>();
   return (state, nowMs) => {
-    if (state.objects.count(volumeRecords) === 0 || levelOf(state) < featureLevels.release05) return;
+    if (state.objects.count(volumeRecords) === 0) return;
     for (const record of list<VolumeRecord>(state, volumeRecords)) {
       const { attachment, metadata } = record;
       const request = attachment === null ? undefined : oldestRequest(attachment.node, metadata.name, attachment.id);

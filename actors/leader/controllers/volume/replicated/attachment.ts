@@ -60,7 +60,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
       pods,
       report: null,
       ...initialWriteMode(record, facts, journal.attachment?.skipsDataJournal === true),
-      ...(facts.hasLastingSnapshots && { hasLastingSnapshots: true }),
+      hasLastingSnapshots: true,
       ...journal.attachment,
     },
     // An epoch that has had no attachment has had no writer either, so it can serve this one.

@@ -26,7 +26,6 @@ import { withFault } from './reports.ts';
 import { blocksToRewrite, withoutAgreement, withUnreadableCompared } from './unreadable.ts';
 
 export function requestComparison(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  if (!facts.checksCopies) facts.reviewAfter(replicatedLimits.provisionRetryMs);
   if (!isChecked(record) || !isOpen(record)) return record;
   const { scrubAtMs, comparison, serial } = record;
   const members = writeSet(record);

@@ -43,7 +43,6 @@ import { volumeTasks } from '../../../../../cluster/objects/records/backups/volu
 import type { BackupTask } from '../../../../../cluster/objects/records/backups/volume-task.ts';
 import { claimOfTask } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { isLeased } from '../../../../../cluster/state/nodes/fencing.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { PeerServices } from '../../../../core/services.ts';
@@ -197,17 +196,9 @@ function factsOf(
     recoveries: epochOf(state.term),
     canMovePodsTo: (node) => canMovePodsTo(state, scheduledPodsOf(state, claim), node),
     suffix,
-    checksCopies: supports(state, 'checked-copies'),
-    ...(supports(state, 'write-through') && { writeThrough: writeThroughOf(claim, volume) }),
-    skipsDataJournal: supports(state, 'optional-data-journal') && skipsDataJournal(claim),
-    ...(claim !== null && supports(state, 'database-volumes') && { chooseJournal: () => chooseJournal(state, claim) }),
-    syncsAfterWrite: supports(state, 'sync-after-write'),
-    countsDaemonTime: supports(state, 'lan-write-through'),
-    hasKernelRoundTrip: supports(state, 'kernel-round-trip'),
-    hasLastingSnapshots: supports(state, 'lasting-snapshots'),
-    repairsBlocks: supports(state, 'block-repairs'),
-    keepsHashes: supports(state, 'block-hashes'),
-    keepsDoubts: supports(state, 'doubtful-blocks'),
+    writeThrough: writeThroughOf(claim, volume),
+    skipsDataJournal: skipsDataJournal(claim),
+    ...(claim !== null && { chooseJournal: () => chooseJournal(state, claim) }),
     isCopyingPoint: () => isCopyingPoint(state, claim),
     wallMs: nowWallMs,
     redundancy:

@@ -72,7 +72,7 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
     const isSame = members.length === plan.members.size && members.every(({ node }) => plan.members.has(node));
     // An epoch can't open without the peers of its members, nor get a writer without that of its attachment.
     const involved = [...members, ...(record.attachment === null ? [] : [record.attachment])];
-    if ((isSame && !mendsCopies(record, plan, facts)) || involved.some(({ node }) => presenceOf(node) === 'restarting'))
+    if ((isSame && !mendsCopies(record, plan)) || involved.some(({ node }) => presenceOf(node) === 'restarting'))
       return false;
   }
   const isComing = ({ node, report, role, session }: Copy): boolean =>
@@ -82,12 +82,12 @@ export function isImprovement(record: VolumeRecord, plan: EpochPlan, facts: Volu
   return !record.copies.some(isComing) || facts.hasWaited(`epoch ${record.epoch} gathers`, replicatedLimits.gatherMs);
 }
 
-const mendsCopies = (record: VolumeRecord, plan: EpochPlan, facts: VolumeFacts): boolean =>
+const mendsCopies = (record: VolumeRecord, plan: EpochPlan): boolean =>
   plan.vote !== null ||
-  hasOlderStores(record, facts) ||
-  lacksTables(record, facts) ||
+  hasOlderStores(record) ||
+  lacksTables(record) ||
   (hasBetterSource(record) && !plan.primary?.suspect) ||
-  (facts.checksCopies && !isChecked(record));
+  !isChecked(record);
 
 /** Whether an in-sync copy has appeared that should take part in the vote. One that keeps failing doesn't hold it up. */
 export const hasLateVoter = (record: VolumeRecord, plan: EpochPlan): boolean =>
@@ -125,10 +125,7 @@ export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: Vol
   const isClean = isOpen(before) && before.attachment?.report?.cleanEpoch === before.epoch;
   const plans = usable
     .filter(({ inSync }) => inSync)
-    .map((primary) => ({
-      ...planWith(record, primary, reachedBy(primary), { isClean, mayVote: facts.checksCopies }),
-      primary,
-    }));
+    .map((primary) => ({ ...planWith(record, primary, reachedBy(primary), isClean), primary }));
   // If the others keep failing, the primary may be the one that is cut off, so each gets its turn.
   const mostFailures = Math.max(0, ...inSyncSet(record).map(failuresOf));
   const isStuck = !isOpen(record) && mostFailures >= 2 && !hasSounderLearner(record, mostFailures);
@@ -150,12 +147,7 @@ export function planEpoch(before: VolumeRecord, record: VolumeRecord, facts: Vol
 }
 
 /** `isClean`: the file system has just been unmounted, with its last write on every member's disk. */
-function planWith(
-  record: VolumeRecord,
-  primary: Copy,
-  usable: readonly Copy[],
-  { isClean, mayVote }: { readonly isClean: boolean; readonly mayVote: boolean },
-): EpochPlan {
+function planWith(record: VolumeRecord, primary: Copy, usable: readonly Copy[], isClean: boolean): EpochPlan {
   const members = new Map<string, Session['resync']>();
   for (const copy of usable) {
     const isEqual = copy.inSync && (record.identical || (isClean && copy.base !== null && primary.base !== null));
@@ -166,7 +158,7 @@ function planWith(
   const isShort = members.size < record.requiredCopies && inSync.some(({ node }) => !members.has(node));
   // The opening of an epoch ends its members' orders to save, so the blocks in doubt must be settled before.
   const isInDoubt = inSync.some(({ toSave }) => toSave);
-  if (mayVote && (isShort || isInDoubt || isUnverified(record, primary))) {
+  if (isShort || isInDoubt || isUnverified(record, primary)) {
     for (const { node } of inSync) members.set(node, 'none');
     return { primary, members, vote: { blocks: null, isFinal: false } };
   }
@@ -242,10 +234,11 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     key: facts.newKey(),
     primary,
     attachment,
-    ...(facts.checksCopies && { openedEpoch: record.openedEpoch ?? 0, vote: isWritable ? vote : null }),
+    openedEpoch: record.openedEpoch ?? 0,
+    vote: isWritable ? vote : null,
     ...(facts.writeThrough && { offersWriteThrough: mayWriteThrough(attachment, facts) }),
-    ...(facts.syncsAfterWrite && { syncsAfterWrite: true }),
-    ...(lacksTables(record, facts) && { tables: facts.suffix() }),
+    syncsAfterWrite: true,
+    ...(lacksTables(record) && { tables: facts.suffix() }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,
   };
 }

@@ -7,31 +7,12 @@ import type { NodeDomains } from '../../../../../cluster/objects/kinds/failure-d
 
 export interface VolumeFacts {
   readonly redundancy: Redundancy;
-  /** The cluster's feature level allows ticks, votes and scrubs. */
-  readonly checksCopies: boolean;
   /** Unset until the cluster's feature level allows write-through. */
   readonly writeThrough?: WriteThroughSetting;
   /** The claim has opted out of data journaling, and every node knows how to. */
   readonly skipsDataJournal?: boolean;
   /** Takes the place of `skipsDataJournal` from feature level 11. It reads all workloads of the claim's namespace. */
   chooseJournal?(): JournalChoice;
-  /**
-   * Whether the cluster's feature level lets stores sync after each write, and lets an attachment leave write-through
-   * mode.
-   */
-  readonly syncsAfterWrite?: boolean;
-  /** Whether the cluster's feature level lets the choice of the write mode count the daemons' own time. */
-  readonly countsDaemonTime?: boolean;
-  /** Every node can take a round trip from its kernel. */
-  readonly hasKernelRoundTrip?: boolean;
-  /** Whether the cluster's feature level lets snapshots outlast an epoch. */
-  readonly hasLastingSnapshots?: boolean;
-  /** Whether the cluster's feature level lets single blocks be unreadable, and be repaired. */
-  readonly repairsBlocks?: boolean;
-  /** Whether the cluster's feature level lets copies keep tables of hashes. */
-  readonly keepsHashes?: boolean;
-  /** Whether the cluster's feature level lets copies save their own doubtful blocks. */
-  readonly keepsDoubts?: boolean;
   /** Whether a restore point's snapshot of it is still being copied. Growing would lose that for good. */
   isCopyingPoint?(): boolean;
   readonly wallMs: number;

@@ -9,7 +9,6 @@ import type { PersistentVolume } from '../../../../../cluster/objects/kinds/stor
 import { updateOp } from '../../../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import {
   formerMinCopiesOf,
   serversToRaise,
@@ -20,7 +19,6 @@ import type { State } from '../../../../../cluster/state/state.ts';
 
 /** The next write, or null. Writes never wait for it: a higher minimum applies only once that many copies are in sync. */
 export function reviewMinimum(state: State, record: VolumeRecord, volume: PersistentVolume): Op | null {
-  if (!supports(state, 'witnesses')) return null;
   const former = formerMinCopiesOf(volume);
   const wasTooSmall = record.awaitsServers === true;
   const note = (awaitsServers: boolean): Op => updateOp(volumeRecords, record, { ...record, awaitsServers });

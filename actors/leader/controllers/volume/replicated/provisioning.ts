@@ -27,7 +27,6 @@ import type {
   StorageClass,
 } from '../../../../../cluster/objects/kinds/storage.ts';
 import { rfc3339 } from '../../../../../cluster/objects/values/time.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { list } from '../../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
@@ -40,7 +39,6 @@ import { writeOne } from '../../steps.ts';
 import { boundVolume } from '../binding.ts';
 import { candidatesFor } from './observe.ts';
 import { hasRoom, initialRequirement } from './placement.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { newRedundancy } from '../../../../../cluster/state/volumes/min-copies.ts';
 import type { NewRedundancy } from '../../../../../cluster/state/volumes/min-copies.ts';
 import { isWitness } from '../../../../../cluster/state/nodes/servers.ts';
@@ -51,7 +49,6 @@ export function provisioningProblem(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
 ): string | null {
-  if (!supports(state, 'replicated-volumes')) return `replicated volumes need ${neededLevel('replicated-volumes')}`;
   const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
   if (shared !== undefined)
     return `a replicated volume is mounted on one node at a time; use ReadWriteOnce instead of ${shared}`;

@@ -8,7 +8,7 @@ import type { VolumeFacts } from './facts.ts';
 
 export function withRecoveries(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { recoveries } = facts;
-  if (!facts.checksCopies || record.recoveries === recoveries) return record;
+  if (record.recoveries === recoveries) return record;
   // A worker may have been lost too. But a record from release 0.4.0 doesn't tell how long ago the recovery was.
   const mayBeLost = (node: string): boolean =>
     facts.membership(node) === 'none' || (facts.membership(node) === 'worker' && record.recoveries !== undefined);

@@ -3,7 +3,6 @@
 
 import { stoppedCopy } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { nodeFacts } from './observe.ts';
 
@@ -12,7 +11,7 @@ export function reviewRetention(state: State, record: VolumeRecord, hasVolume: b
   const { retained, ...rest } = record;
   if (retained === undefined) {
     const isDue = !hasVolume && record.phase !== 'deleted' && record.attachment === null;
-    if (!isDue || !supports(state, 'checked-copies')) return null;
+    if (!isDue) return null;
     return { ...rest, phase: 'deleted', copies: [], retained: record.copies.map(stoppedCopy) };
   }
   const remaining = retained.filter(({ node }) => nodeFacts(state, node).presence !== 'gone');

@@ -25,8 +25,8 @@ import type { VolumeFacts } from './facts.ts';
 import { withoutAgreement } from './unreadable.ts';
 
 /** Tables start with an epoch, so that all of its copies publish their hashes in the same form. */
-export const lacksTables = (record: VolumeRecord, facts: VolumeFacts): boolean =>
-  facts.keepsHashes === true && record.repairsBlocks === true && record.tables === undefined;
+export const lacksTables = (record: VolumeRecord): boolean =>
+  record.repairsBlocks === true && record.tables === undefined;
 
 /** For a copy whose disk is not in the state in which the record left it. Its table no longer counts. */
 export function asRolledBack(record: VolumeRecord, copy: Copy): Copy {
@@ -44,8 +44,8 @@ export function withLongAbsences(record: VolumeRecord, facts: VolumeFacts): Volu
   return withCopies(record, (copy) => (hasMissedEntries(copy) ? { ...copy, needsComparison: true } : copy));
 }
 
-export const withDoubtsKept = (record: VolumeRecord, facts: VolumeFacts): VolumeRecord =>
-  facts.keepsDoubts === true && record.keepsDoubts !== true ? { ...record, keepsDoubts: true } : record;
+export const withDoubtsKept = (record: VolumeRecord): VolumeRecord =>
+  record.keepsDoubts === true ? record : { ...record, keepsDoubts: true };
 
 /** A resync sends no doubtful block until the record tells the owner so. A comparison then locates any damage. */
 export function withMismatch(record: VolumeRecord, transfer: Transfer, facts: VolumeFacts): VolumeRecord {

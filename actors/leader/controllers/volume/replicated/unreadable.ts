@@ -36,8 +36,8 @@ export const blocksToZero = ({ acceptedLoss = [] }: VolumeRecord, usable: readon
   usable.every(({ inSync }) => inSync) ? acceptedLoss : [];
 
 /** Turns repairs on, between votes. */
-export function withRepairsAllowed(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  if (record.repairsBlocks === true || facts.repairsBlocks !== true) return record;
+export function withRepairsAllowed(record: VolumeRecord): VolumeRecord {
+  if (record.repairsBlocks === true) return record;
   if (!isOpen(record) && record.phase !== 'blocked') return record;
   const next = withCopies(record, (copy) => (copy.base === null ? copy : agreeingAt(copy, copy.base)));
   return { ...next, repairsBlocks: true };

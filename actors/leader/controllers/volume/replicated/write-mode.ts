@@ -13,9 +13,6 @@ import type { VolumeFacts } from './facts.ts';
 
 type Choice = Pick<Attachment, 'writeMode' | 'writeModeReason' | 'hasKernelRoundTrip'>;
 
-/** How often a volume that waits for a higher feature level rechecks it. A level change triggers no reconciliation. */
-const levelCheckMs = 5_000;
-
 /** What the front, the writer and a store add to the round trip of a request. A TCP handshake doesn't show it. */
 const daemonTimeUs = 500;
 
@@ -30,20 +27,16 @@ export function initialWriteMode(record: VolumeRecord, facts: VolumeFacts, skips
   const { writeThrough } = facts;
   if (writeThrough === undefined) return {};
   const needsEarlierRule = record.hadNoWriteThrough === undefined && record.formattedBytes > 0 && !skipsDataJournal;
-  const hasKernelRoundTrip = facts.hasKernelRoundTrip === true && !needsEarlierRule;
+  const hasKernelRoundTrip = !needsEarlierRule;
   if (writeThrough === 'auto') return { writeMode: 'undecided', ...(hasKernelRoundTrip && { hasKernelRoundTrip }) };
   const writeModeReason = `it was set to "${writeThrough}" when the volume was mounted`;
   return { writeMode: writeThrough === 'always' ? 'through' : 'flush', writeModeReason };
 }
 
 export function reviewWriteMode(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
-  const chosen = withChoice(withEarlierChoice(record, facts), facts);
+  const chosen = withChoice(withEarlierChoice(record), facts);
   const { attachment } = chosen;
   if (attachment?.writeMode !== 'through') return chosen;
-  if (facts.syncsAfterWrite !== true) {
-    facts.reviewAfter(levelCheckMs);
-    return chosen;
-  }
   const writeModeReason = obstacleOf(chosen, attachment);
   return writeModeReason === null
     ? chosen
@@ -61,9 +54,9 @@ function obstacleOf(record: VolumeRecord, { node, report }: Attachment): string 
 }
 
 /** Remembers what the rule from below feature level 11 has chosen. Only an automatic choice has a round trip. */
-function withEarlierChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
+function withEarlierChoice(record: VolumeRecord): VolumeRecord {
   const { attachment } = record;
-  if (facts.hasKernelRoundTrip !== true || record.hadNoWriteThrough !== undefined) return record;
+  if (record.hadNoWriteThrough !== undefined) return record;
   if (record.formattedBytes === 0 && (attachment === null || attachment.hasKernelRoundTrip))
     return { ...record, hadNoWriteThrough: false };
   if (attachment === null || attachment.hasKernelRoundTrip || attachment.writeMode === 'undecided') return record;
@@ -77,7 +70,7 @@ function withChoice(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const roundTripUs = attachment?.report?.roundTripUs;
   if (attachment?.writeMode !== 'undecided' || roundTripUs === undefined) return record;
   const flushTimesUs = copies.flatMap(({ node }) => facts.node(node).flushUs ?? []);
-  const choice = choose(roundTripUs, flushTimesUs, record, facts);
+  const choice = choose(roundTripUs, flushTimesUs, record);
   return { ...record, attachment: { ...attachment, ...choice } };
 }
 
@@ -85,7 +78,6 @@ function choose(
   roundTripUs: number,
   flushTimesUs: readonly number[],
   { attachment, hadNoWriteThrough }: VolumeRecord,
-  facts: VolumeFacts,
 ): Choice {
   if (roundTripUs === 0)
     return { writeMode: 'flush', writeModeReason: 'no other node had a working copy when the volume was mounted' };
@@ -100,10 +92,12 @@ function choose(
       ? { writeMode: 'flush', writeModeReason: `it was off before the upgrade to feature level 11; ${times}` }
       : { writeMode: 'through', writeModeReason: times };
   }
-  const addedUs = facts.countsDaemonTime === true ? daemonTimeUs : 0;
   if (roundTripUs >= flushUs) return { writeMode: 'through', writeModeReason: times };
-  if (roundTripUs + addedUs < flushUs) return { writeMode: 'flush', writeModeReason: times };
-  return { writeMode: 'through', writeModeReason: `${times}; the daemons add ${msText(addedUs)} to each round trip` };
+  if (roundTripUs + daemonTimeUs < flushUs) return { writeMode: 'flush', writeModeReason: times };
+  return {
+    writeMode: 'through',
+    writeModeReason: `${times}; the daemons add ${msText(daemonTimeUs)} to each round trip`,
+  };
 }
 
 const msText = (us: number): string => `${Number((us / 1_000).toPrecision(2))} ms`;
@@ -115,9 +109,6 @@ export function mayWriteThrough(attachment: Attachment | null, { writeThrough }:
     : attachment.writeMode === 'undecided' || attachment.writeMode === 'through';
 }
 
-/**
- * Whether the volume still uses the write-through method of release 0.6.0, although the cluster supports the current
- * one. Starting a new epoch switches the method without restarting pods.
- */
-export const hasOlderStores = (record: VolumeRecord, facts: VolumeFacts): boolean =>
-  facts.syncsAfterWrite === true && record.syncsAfterWrite !== true && record.attachment?.writeMode === 'through';
+/** Whether the volume still uses the write-through method of release 0.6.0. A new epoch switches it, and restarts no pod. */
+export const hasOlderStores = (record: VolumeRecord): boolean =>
+  record.syncsAfterWrite !== true && record.attachment?.writeMode === 'through';

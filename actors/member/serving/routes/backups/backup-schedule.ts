@@ -39,10 +39,9 @@ import type {
   ResultReport,
   ScheduleChange,
 } from '../../../../../cluster/protocol/backups.ts';
-import { failure, problemResponse } from '../../../../../cluster/protocol/status.ts';
+import { failure } from '../../../../../cluster/protocol/status.ts';
 import { plannedClaims } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { distinctUses, imageNamed, imagesIn } from '../../../../../cluster/state/images/images.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import { identityOf } from '../../../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
@@ -54,8 +53,7 @@ import { json } from '../decisions.ts';
 import type { Decision } from '../decisions.ts';
 import { deciding, noSuchRoute } from '../route.ts';
 import type { Route, RouteCall } from '../route.ts';
-import { levelProblem, parseRepository } from '../volumes/task-requests.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
+import { parseRepository } from '../volumes/task-requests.ts';
 import { scheduleDefaults } from '../../../../../cluster/backup/saved-schedule.ts';
 import { resumeAdvice } from '../../../status/backups/backup-status.ts';
 import { periodsOf } from '../../../../../cluster/backup/retention.ts';
@@ -75,16 +73,14 @@ export const backupRoutes: readonly Route[] = [
     path: `${backupPath}/plan`,
     callers: administrators,
     summary: 'Lists the nodes, images and claims that a backup covers.',
-    handle: decidingBackups((state) => ({
-      response: json(levelProblem(state) === null ? planOf(state) : planBeforeUpgrade(state)),
-    })),
+    handle: decidingBackups((state) => ({ response: json(planOf(state)) })),
   },
   {
     method: 'PATCH',
     path: `${backupPath}/schedule`,
     callers: administrators,
     summary: 'Sets or changes the schedule.',
-    handle: onSchedule((state, record, body, birth) => changeSchedule(state, record, body, birth.nowWallMs)),
+    handle: onSchedule((_state, record, body, birth) => changeSchedule(record, body, birth.nowWallMs)),
   },
   {
     method: 'DELETE',
@@ -129,11 +125,7 @@ function decidingBackups(decide: (state: State, birth: Birth, call: RouteCall) =
 function onSchedule(
   decide: (state: State, record: BackupRecord, body: unknown, birth: Birth) => Decision,
 ): Route['handle'] {
-  return decidingBackups((state, birth, { body }) => {
-    const tooOld = levelProblem(state);
-    if (tooOld !== null) return { response: problemResponse(tooOld) };
-    return decide(state, recordOf(state, null, birth), body, birth);
-  });
+  return decidingBackups((state, birth, { body }) => decide(state, recordOf(state, null, birth), body, birth));
 }
 
 function planOf(state: State): BackupPlan {
@@ -153,20 +145,12 @@ function planOf(state: State): BackupPlan {
       nodes: image.copies.filter((node) => ready.has(node)),
     });
   }
-  const jointly = supports(state, 'joint-snapshots') && { takesJointly: true };
-  return { nodes, images: [...images.values()], cluster: identityOf(state), claims: plannedClaims(state), ...jointly };
-}
-
-/** Below level 4, nodes can neither check a repository nor send images. */
-function planBeforeUpgrade(state: State): BackupPlan {
-  const why = `that needs ${neededLevel('cluster-backups')}`;
-  const plan = planOf(state);
-  const names = plan.images.map(({ name }) => name);
   return {
-    ...plan,
-    nodes: [],
-    images: [],
-    leftOut: names.length === 0 ? [] : [`can't back up pushed images (${names.join(', ')}): ${why}`],
+    nodes,
+    images: [...images.values()],
+    cluster: identityOf(state),
+    claims: plannedClaims(state),
+    takesJointly: true,
   };
 }
 
@@ -184,7 +168,7 @@ const isScheduleChange = (value: unknown): value is ScheduleChange =>
     resume: optional(flag),
   })(value);
 
-function changeSchedule(state: State, record: BackupRecord, change: unknown, nowMs: number): Decision {
+function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): Decision {
   if (!isScheduleChange(change)) return refusal('the body is not a backup schedule');
   const { paused } = record;
   if (paused && change.destination === undefined && (change.resume !== true || paused.key === ''))
@@ -205,7 +189,7 @@ function changeSchedule(state: State, record: BackupRecord, change: unknown, now
     ...periodsOf({ ...old, ...change }),
     pauseMsMax: change.pauseMsMax ?? before.pauseMsMax,
   };
-  const flaw = flawOf(schedule, nowMs) ?? flawOfPeriods(state, schedule);
+  const flaw = flawOf(schedule, nowMs) ?? flawOfPeriods(schedule);
   if (flaw !== null) return refusal(flaw);
   if (change.dryRun === true) return { response: json({}) };
   const next = { ...record, schedule, paused: null, ...((change.now === true || paused) && { requestedAtMs: nowMs }) };
@@ -225,12 +209,9 @@ function flawOf(schedule: BackupSchedule, nowMs: number): string | null {
   return timeAfter(schedule, nowMs) - nowMs < backupLimits.gapMsMax ? null : `"${times}" names no time within a year`;
 }
 
-function flawOfPeriods(state: State, schedule: BackupSchedule): string | null {
+function flawOfPeriods(schedule: BackupSchedule): string | null {
   const counts = Object.values(periodsOf(schedule));
-  if (!counts.every(Number.isSafeInteger)) return 'the numbers of hours, days and weeks must be whole numbers';
-  // Refuse hourly, daily and weekly retention until all members support it. A member of an older release would ignore
-  // those settings and prune by `keep` alone.
-  return counts.length === 0 ? null : (levelProblem(state, 'restore-points')?.problem.message ?? null);
+  return counts.every(Number.isSafeInteger) ? null : 'the numbers of hours, days and weeks must be whole numbers';
 }
 
 function startRun(state: State, record: BackupRecord, node: string, { uid, nowWallMs }: Birth): Decision {

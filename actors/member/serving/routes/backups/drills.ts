@@ -20,7 +20,6 @@ import { drillPath } from '../../../../../cluster/protocol/drills.ts';
 import type { DrillChange } from '../../../../../cluster/protocol/drills.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
 import { plannedClaims } from '../../../../../cluster/state/backups/backup-claims.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { drillsOf, mayStartDrill } from '../../../status/backups/drill-status.ts';
@@ -30,7 +29,6 @@ import { json } from '../decisions.ts';
 import type { Decision } from '../decisions.ts';
 import { deciding } from '../route.ts';
 import type { Route } from '../route.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
 
 export const drillRoutes: readonly Route[] = [
   {
@@ -63,7 +61,6 @@ function onDrills(update: Update): Route['handle'] {
 }
 
 function decide(state: State, update: Update, body: unknown, birth: Birth): Decision {
-  if (!supports(state, 'drills')) return conflict(`drills need ${neededLevel('drills')}`);
   const drills = drillsOf(state);
   if (drills === null) return conflict('a drill needs a schedule with a repository; see `shoal backup schedule`');
   const next = update(state, drills, body, birth);

@@ -3,7 +3,6 @@
 import { canJoin, joined, mayTakeJointly } from '../../../../../cluster/backup/joint-snapshots.ts';
 import { planQuiescing } from '../../../../../cluster/backup/quiescing.ts';
 import { replicaTurns } from '../../../../../cluster/backup/replica-turns.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
@@ -30,7 +29,6 @@ import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
 import { fateOf } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { instantOf, tasksBefore } from '../../../../../cluster/state/backups/snapshot-order.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { namespaceUidOf } from '../../../../../cluster/state/projects/project-runs.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { endPoint, pointRecordOf, pointRepository } from '../../../../../cluster/state/backups/restore-points.ts';
@@ -96,7 +94,6 @@ export function abandonPoint(state: State, namespace: string, name: string, nowW
 export function pointObstacle(state: State, namespace: string): string | null {
   // Their copies, and the volumes that a restore replaces, would take disk space beyond the preview's quota.
   if (isDisposable(state, namespace)) return 'a preview has no restore points';
-  if (!supports(state, 'restore-points')) return `restore points need ${neededLevel('restore-points')}`;
   if (pointRepository(state) !== null) return null;
   if (backupsOf(state)?.paused)
     return 'the backup schedule is paused; continue it with `shoal backup schedule --resume`';
@@ -173,7 +170,7 @@ function planPoint(
     const early = earlyCopyFor(state, backup);
     tasks.push(early ? takingOver(backup, early) : backup);
   }
-  const isJoint = mayTakeJointly(state, tasks);
+  const isJoint = mayTakeJointly(tasks);
   const plans = isJoint ? planJointly(state, tasks, request, birth) : planInTurn(state, tasks, birth);
   if (isProblem(plans)) return plans;
   const ops = plans.flatMap((plan) => {
@@ -202,9 +199,7 @@ function planJointly(
   birth: () => Birth,
 ): readonly TaskPlan[] | Problem {
   const joining = tasks.filter(canJoin);
-  const { turns, cause } = supports(state, 'replica-turns')
-    ? replicaTurns(state, joining)
-    : { turns: [joining], cause: null };
+  const { turns, cause } = replicaTurns(state, joining);
   const inTurn = cause !== null && { inTurn: { sinceMs: birth().nowWallMs, cause } };
   const plans: TaskPlan[] = [];
   for (const turn of turns) {

@@ -1,6 +1,5 @@
 // Marks the data that a restore replaces, so that it is kept until the project's owner dismisses it.
 
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { backupLimits } from '../../../../../cluster/limits/backup.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
 import { at, textAt } from '../../../../../cluster/objects/fields.ts';
@@ -9,13 +8,10 @@ import { pointRecords, withoutUnsavedMark } from '../../../../../cluster/objects
 import type { KeptVolumes } from '../../../../../cluster/objects/records/backups/restore-points.ts';
 import { problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { pointRecordOf, restoreTasksOf, retiredBy } from '../../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 
 export function setAside(state: State, namespace: string, body: unknown, nowWallMs: number): readonly Op[] | Problem {
-  if (!supports(state, 'set-aside-data'))
-    return problem(409, 'Conflict', `setting data aside needs ${neededLevel('set-aside-data')}`);
   const point = textAt(body, 'point');
   const record = pointRecordOf(state, namespace);
   if (record?.points.find(({ name }) => name === point)?.phase !== 'stored')
@@ -41,7 +37,7 @@ export function keepUntilSaved(state: State, namespace: string, body: unknown): 
   const [latest, ...earlier] = record?.kept ?? [];
   if (record === null || latest === undefined || at(body, 'undoPoint') === undefined) return [];
   const tasks = restoreTasksOf(state, latest);
-  if (!supports(state, 'set-aside-volumes') || tasks.some(({ group }) => group.maySwitch)) return [];
+  if (tasks.some(({ group }) => group.maySwitch)) return [];
   const point = record.points.find(({ name }) => name === at(body, 'undoPoint'));
   // A point leaves out a claim that has been excluded from backups since the restored point was taken.
   const isComplete = tasks.every(({ claim }) => point?.parts.some((part) => part.claim === claim.name));

@@ -15,8 +15,6 @@ import { uuid } from '../../../../core/core.ts';
 import type { Core } from '../../../../core/core.ts';
 import type { PeerStatus } from '../../../status/status.ts';
 import type { SubmitOutcome } from '../../../../core/services.ts';
-import { earlyBuildNodes } from '../../../../../cluster/state/level.ts';
-import { finishUpgradeHint } from '../../../../../cluster/release.ts';
 import { readCertificate } from '../../../../../cluster/api/certificates/x509.ts';
 import { textAt } from '../../../../../cluster/objects/fields.ts';
 import { recordRenewal } from '../../../../../cluster/state/administrators.ts';
@@ -95,11 +93,6 @@ export function rotateCertificates(core: Core, log: Log, body: Body, respond: (r
   if (publicKey === null && body?.['publicKey'] !== undefined) return respond(badKey);
   if (typeof grace !== 'number' || grace < 0 || grace > graceMax) {
     return respond(failure(400, 'BadRequest', `"graceSeconds" must be a number from 0 to ${graceMax} (a year)`));
-  }
-  const outdated = earlyBuildNodes(core.state).join(', ');
-  if (outdated !== '') {
-    const message = `release 0.1.0 on ${outdated} would keep trusting the old CA; ${finishUpgradeHint}`;
-    return respond(failure(409, 'Conflict', message));
   }
   if (isOvertaken(core, body)) return respond(alreadyReplaced);
   const draw = (): string => uuid(core.random),

@@ -23,7 +23,6 @@ import type { AccessCheck, Route, RouteCall } from '../route.ts';
 import { promote } from './workers.ts';
 import { refusalIfRevoked } from '../../fenced-requests.ts';
 import { choreWithFence } from '../../../../../cluster/state/nodes/chores.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 
 const orThatWorker = 'Administrators, and that worker itself';
 
@@ -190,7 +189,7 @@ function recover(call: RouteCall): ApiResponse {
       'not recovered: this peer has heard from a leader or never caught up; see `shoal status`',
     );
   }
-  if (asOfMs !== null && supports(core.state, 'salvage-losses')) saveNote(call, { epoch, asOfMs });
+  if (asOfMs !== null) saveNote(call, { epoch, asOfMs });
   return json({ message: `${core.config.name} is now the only voter, in epoch ${epoch}` }, 202);
 }
 

@@ -1,6 +1,5 @@
 // The route that makes a member a witness, or a server again.
 
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { controllerOf, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import { isWitnessNode } from '../../../../../cluster/objects/records/nodes/witness.ts';
@@ -10,7 +9,6 @@ import type { LogMember } from '../../../../../cluster/protocol/log.ts';
 import type { ApiResponse } from '../../../../../cluster/protocol/request.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
 import { leaveObstacle } from '../../../../../cluster/state/volumes/last-copies.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { podsOnNode } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { runtimeOf } from '../../../../agents/pod/runtime-fit.ts';
@@ -75,7 +73,6 @@ const waiting = (name: string, what: string): ApiResponse =>
   failure(429, 'TooManyRequests', `${name} is cordoned, and waits for ${what}`);
 
 function witnessRefusal(state: State, members: readonly LogMember[], name: string): string | null {
-  if (!supports(state, 'witnesses')) return `a witness needs ${neededLevel('witnesses')}`;
   if (members.filter((member) => !member.witness && member.name !== name).length < 2)
     return 'a witness needs two other members that are servers';
   return leaveRefusal(state, name, { force: false, abandonLocalData: false });

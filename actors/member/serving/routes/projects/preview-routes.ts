@@ -1,7 +1,6 @@
 // The routes that open, list and close previews. RBAC can't give a right to names that fit a pattern, so these do.
 
 import { deletion } from '../../../../../cluster/api/verbs/deletion.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { objectKey } from '../../../../../cluster/ids.ts';
 import { isDeleting } from '../../../../../cluster/objects/finalizers.ts';
 import { createOp, newborn, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
@@ -17,7 +16,6 @@ import { isDisposablePreview } from '../../../../../cluster/objects/records/proj
 import type { KubeObject, Node } from '../../../../../cluster/objects/types.ts';
 import type { UserInfo } from '../../../../../cluster/protocol/request.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { namespaceNamed, previewNamespaces } from '../../../../../cluster/state/projects/previews.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
@@ -139,7 +137,6 @@ function reopen(state: State, namespace: KubeObject, holder: Holder, birth: Rout
 }
 
 function obstacleIn(state: State): string | null {
-  if (!supports(state, 'previews')) return `previews need ${neededLevel('previews')}`;
   const open = list<Node>(state, resources.nodes).find(cannotIsolate);
   return open === undefined
     ? null

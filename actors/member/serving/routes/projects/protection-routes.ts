@@ -1,6 +1,5 @@
 // The routes of a project's protection. The holder of a grant can neither write a Namespace nor list volumes.
 
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { withAt } from '../../../../../cluster/objects/fields.ts';
 import { keptVolumesPath } from '../../../../../cluster/objects/kinds/kept-volumes.ts';
 import { resources, updateOp } from '../../../../../cluster/objects/objects.ts';
@@ -12,7 +11,6 @@ import {
 } from '../../../../../cluster/objects/records/projects/protection.ts';
 import type { Protector } from '../../../../../cluster/objects/records/projects/protection.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { namespaceNamed } from '../../../../../cluster/state/projects/previews.ts';
 import { keptVolumesIn } from '../../../../../cluster/state/projects/protection.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
@@ -51,8 +49,6 @@ export const protectionRoutes: readonly Route[] = [
 ];
 
 function mark(state: State, { request: { method, user }, params: { namespace: name } }: RouteCall): Decision {
-  if (!supports(state, 'protection-marks'))
-    return { response: failure(409, 'Conflict', `this needs ${neededLevel('protection-marks')}`) };
   const namespace = namespaceNamed(state, name);
   if (namespace === null) return { response: failure(404, 'NotFound', `namespaces "${name}" not found`) };
   const mayChangeNamespace = isAdministrator(user) || may(state, user, 'update', 'namespaces', name);

@@ -18,7 +18,6 @@ import type { Problem } from '../../../../../cluster/protocol/status.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { claimOfTask, groupedTasks } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { planRestore } from './restore-requests.ts';
-import { levelProblem } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 
 /** If one claim can't be restored, none is. */
@@ -42,7 +41,7 @@ export function planGroup(state: State, body: unknown, birth: () => Birth): read
     );
   const group = { id: birth().uid, size: claims.size, backup, maySwitch: false };
   const plans = restores.map((each) => planRestore(state, each, birth, group));
-  return levelProblem(state, 'namespace-restores') ?? plans.find(isProblem) ?? (plans as TaskPlan[]);
+  return plans.find(isProblem) ?? (plans as TaskPlan[]);
 }
 
 /** Lets the leader stop the pods and swap the volumes, as soon as all are filled. */

@@ -21,7 +21,6 @@ import {
 import type { PersistentVolumeClaim, StorageClass } from '../../../../../cluster/objects/kinds/storage.ts';
 import { settingsOf } from '../../../../../cluster/objects/records/backups/volume-settings.ts';
 import {
-  emptySnapshotId,
   newRestoreTask,
   newTaskFields,
   taskLabel,
@@ -35,7 +34,6 @@ import type {
 } from '../../../../../cluster/objects/records/backups/volume-task.ts';
 import { badRequest, invalid, isProblem, problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { RestoreRequest } from '../../../../../cluster/state/volumes/volume-listing.ts';
@@ -46,7 +44,7 @@ import {
   substituteAmong,
   unfinishedTask,
 } from '../../../../../cluster/state/backups/volume-tasks.ts';
-import { isRestoreRequest, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
+import { isRestoreRequest, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { withConfinedMark } from '../../../../../cluster/api/admission/confinement.ts';
 import { serversIn } from '../../../../../cluster/state/nodes/servers.ts';
@@ -57,13 +55,9 @@ export function planRestore(state: State, body: unknown, birth: () => Birth, gro
   const repository = parseRepository(at(body, 'repository'));
   if (repository === null || !isRestoreRequest(body))
     return badRequest('a restore needs a "claim", a "repository", a "snapshot" and a "template"');
-  const tooOld = levelProblem(state);
-  if (tooOld !== null) return tooOld;
   const [namespace = '', name = ''] = body.claim.split('/');
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
-  // A node of release 0.4.0 would look for it in the repository.
-  const isUnknown = body.snapshot?.id === emptySnapshotId && !supports(state, 'namespace-restores');
-  const source = { repository, snapshot: isUnknown ? null : body.snapshot };
+  const source = { repository, snapshot: body.snapshot };
   if (body.inPlace)
     return claim === null
       ? problem(404, 'NotFound', `there is no claim ${body.claim}`)
@@ -114,7 +108,7 @@ function planReplace(
     size: (compareQuantities(...sizes) ?? 0) < 0 ? sizes[1] : sizes[0],
     source: volume?.metadata.name ?? '',
     stopping: null,
-    ...(supports(state, 'namespace-restores') && source),
+    ...source,
     ...(group && { group }),
     ...(volume === null && { absent: { claim, reclaimPolicy: settings?.reclaimPolicy ?? 'Retain' } }),
   };

@@ -37,13 +37,11 @@ import {
   splitVolumeName,
 } from '../../../../../cluster/state/volumes/leftovers.ts';
 import type { Leftover } from '../../../../../cluster/state/volumes/leftovers.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { acceptableNodes } from '../../../../../cluster/state/recovery.ts';
 import { recordOf, unconfirmedText, volumeHealth } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../../../cluster/state/volumes/volume-listing.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
 import { displaceChores } from '../../../../leader/controllers/chores/machine.ts';
 
 /** A request with `dryRun` gets the answer alone. */
@@ -67,7 +65,6 @@ const conflict = (message: string): Problem => problem(409, 'Conflict', message)
 
 /** `request` should be a `SalvageRequest`. */
 export function planSalvage(state: State, request: unknown, birth: () => Birth): Plan | Problem {
-  if (!supports(state, 'checked-copies')) return conflict(`a salvage needs ${neededLevel('checked-copies')}`);
   const volume = textAt(request, 'volume');
   const record = recordOf(state, volume);
   const source = findSource(state, volume, textAt(request, 'node'), textAt(request, 'id'));
@@ -82,10 +79,8 @@ export function planSalvage(state: State, request: unknown, birth: () => Birth):
   const born = birth();
   const salvaged: VolumeRecord = {
     ...recordFrom(volume, source, record, born),
-    ...(losesWrites(state, record, source) && { hasLostWrites: true }),
-    // Save `beforeSalvage` only once all members support it. A leader of an older release wouldn't clear the field when
-    // the salvaged copy starts taking writes, and a later leader could then undo the salvage and lose those writes.
-    ...(record !== null && supports(state, 'salvage-undo') && { beforeSalvage: setAside(record) }),
+    ...(losesWrites(record, source) && { hasLostWrites: true }),
+    ...(record !== null && { beforeSalvage: setAside(record) }),
   };
   return { ops: [writeRecord(record, salvaged), ...displaceChores(state, born.nowWallMs)], answer };
 }
@@ -113,15 +108,13 @@ function objectionToSalvage(state: State, record: VolumeRecord, source: Source):
   return null;
 }
 
-function losesWrites(state: State, record: VolumeRecord | null, source: Source): boolean {
-  if (record === null || !supports(state, 'salvage-losses')) return false;
+function losesWrites(record: VolumeRecord | null, source: Source): boolean {
+  if (record === null) return false;
   return record.hasLostWrites === true || !record.copies.some(({ id, inSync }) => id === source.id && inSync);
 }
 
 /** Makes a new volume of a leftover, so that its owner can read it while the volume that it came from goes on. */
 function planSplit(state: State, volume: string, source: Source, birth: () => Birth): Plan | Problem {
-  if (!supports(state, 'two-machines'))
-    return conflict(`a new claim from the leftover of a volume that still exists needs ${neededLevel('two-machines')}`);
   const { node, id, sizeBytes, loss } = source;
   const record = recordOf(state, volume);
   if (!leftoversOf(state, volume).some((file) => file.node === node && file.id === id) || source.isRetained === true)
@@ -141,7 +134,6 @@ function planSplit(state: State, volume: string, source: Source, birth: () => Bi
 
 /** `request` should be an `AcceptRequest`. Unlike a salvage, it is safe to repeat, because it changes no working volume. */
 export function planAcceptance(state: State, request: unknown, birth: () => Birth): Plan | Problem {
-  if (!supports(state, 'checked-copies')) return conflict(`a salvage needs ${neededLevel('checked-copies')}`);
   const volume = textAt(request, 'volume');
   const node = textAt(request, 'node');
   const record = recordOf(state, volume);

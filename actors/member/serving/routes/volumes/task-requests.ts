@@ -34,14 +34,11 @@ import type {
 } from '../../../../../cluster/objects/records/backups/volume-task.ts';
 import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { RepositoryRequest, RestoreRequest } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { planQuiescing } from '../../../../../cluster/backup/quiescing.ts';
 import { tasksBefore } from '../../../../../cluster/state/backups/snapshot-order.ts';
-import { neededLevel } from '../../../../../cluster/features.ts';
-import type { Feature } from '../../../../../cluster/features.ts';
 
 export interface TaskPlan {
   readonly task: Task;
@@ -74,7 +71,7 @@ export function newRepositoryTask(state: State, request: unknown, birth: Birth):
     tags,
     ...(repairs === true && { repairs }),
   };
-  return levelProblem(state) ?? unreadyNode(state, node) ?? task;
+  return unreadyNode(state, node) ?? task;
 }
 
 export const areTags = optional(listOf(matching(/^[\w=.-]+$/)));
@@ -113,10 +110,6 @@ export function parseRepository(value: unknown): Repository | null {
   );
   if (location === '' || password === '') return null;
   return { location, password, environment: Object.fromEntries(variables), id: textAt(value, 'id') || null };
-}
-
-export function levelProblem(state: State, feature: Feature = 'cluster-backups'): Problem | null {
-  return supports(state, feature) ? null : problem(409, 'Conflict', `this needs ${neededLevel(feature)}`);
 }
 
 export function unreadyNode(state: State, name: string): Problem | null {

@@ -33,12 +33,11 @@ import { mebibytes } from '../../../../../cluster/objects/values/amounts.ts';
 import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
 import { fateOf, readerOf } from '../../../../../cluster/state/backups/backup-claims.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { recordOf, volumeHealth } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../../../cluster/state/backups/volume-tasks.ts';
-import { areTags, levelProblem, parseRepository, unreadyNode } from './task-requests.ts';
+import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import {
   canJoin,
@@ -49,7 +48,6 @@ import {
 } from '../../../../../cluster/backup/joint-snapshots.ts';
 import { replicaTurns } from '../../../../../cluster/backup/replica-turns.ts';
 import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
-import { features } from '../../../../../cluster/features.ts';
 import { runningBackups } from '../../../../../cluster/state/backups/snapshot-order.ts';
 
 interface Subject {
@@ -67,11 +65,6 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
     [namespace = '', name = ''] = text.split('/');
   if (action !== 'backup' && action !== 'move')
     return badRequest('"action" must be backup, move, restore, check or images');
-  if (!supports(state, 'replicated-volumes')) {
-    return conflict(
-      `this needs feature level ${features['replicated-volumes'].level}; upgrade every member, and see \`shoal status\``,
-    );
-  }
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name)),
     volume = boundVolumeOf(state, claim);
   if (claim === null) return problem(404, 'NotFound', `there is no claim ${text}`);
@@ -97,8 +90,7 @@ export function planJointBackup(state: State, request: unknown, birth: () => Bir
     return conflict(`at most ${pointLimits.claimsMax} claims share an instant`);
   const plans = backups.map((backup) => newTask(state, backup, birth()));
   const all = plans.filter((plan): plan is BackupTask => !isProblem(plan));
-  if (!mayTakeJointly(state, all))
-    return levelProblem(state, 'joint-snapshots') ?? plans.find(isProblem) ?? conflict('a claim is read file by file');
+  if (!mayTakeJointly(all)) return plans.find(isProblem) ?? conflict('a claim is read file by file');
   const { turns, cause } = replicaTurns(state, all.filter(canJoin));
   const turn = turns.find((each) => each.length > 1) ?? [];
   if (cause !== null && turn.length === 0) return conflict(cause);
@@ -155,7 +147,7 @@ function newBackup(
 }
 
 function localBackup(state: State, task: BackupTask, node: string): BackupTask | Problem {
-  const hasPrecopy = task.pauseMsMax > 0 && supports(state, 'precopies');
+  const hasPrecopy = task.pauseMsMax > 0;
   return unreadyNode(state, node) ?? { ...task, node, ...(hasPrecopy && { precopy: 'wanted' }) };
 }
 

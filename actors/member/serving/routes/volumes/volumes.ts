@@ -25,7 +25,6 @@ import type { StorageNode } from '../../../../../cluster/objects/records/volumes
 import { volumesPath } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import type { TaskSummary, VolumeList } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { allLeftovers } from '../../../../../cluster/state/volumes/leftovers.ts';
-import { supports } from '../../../../../cluster/state/level.ts';
 import { storageServersIn } from '../../../../../cluster/state/nodes/servers.ts';
 import type { LogMember } from '../../../../../cluster/protocol/log.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
@@ -152,14 +151,14 @@ function listVolumes(state: State, members: readonly LogMember[]): VolumeList {
   const soleVoter = voter !== undefined && otherVoter === undefined ? voter.name : null;
   // A worker can't recover the cluster, so its copy would not outlast a sole voter.
   const isRecoverable = soleVoter === null || workersIn(state).length === 0;
-  const isPair = supports(state, 'two-machines') && storageServersIn(state).length === 2 && isRecoverable;
+  const isPair = storageServersIn(state).length === 2 && isRecoverable;
   return {
     volumes: volumeSummaries(state),
     tasks: allTasks(state).map((task) => summaryOf(task)),
     leftovers: allLeftovers(state),
     nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem }) => ({ name, problem })),
     ...(isPair && { pair: { soleVoter } }),
-    ...(supports(state, 'two-machines') && { canSplit: true }),
+    canSplit: true,
   };
 }
 
