@@ -3,7 +3,7 @@
 import type { KubeObject } from '../types.ts';
 
 /** Raise it in every release that changes the ingress's objects or images. Installations up to 0.5.0 have none. */
-export const ingressRevision = 5;
+export const ingressRevision = 6;
 export const ingressRevisionAnnotation = 'shoal.dev/ingress-revision';
 
 /** Takes Traefik's DaemonSet, or null if there is none. */

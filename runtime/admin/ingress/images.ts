@@ -1,11 +1,11 @@
 // The images that the ingress runs by default. Check for security patches before each release.
 
-export const traefikImage = 'docker.io/library/traefik:v3.7.14';
+export const traefikImage = 'docker.io/library/traefik:v3.7.23';
 export const externalDnsImage = 'registry.k8s.io/external-dns/external-dns:v0.20.0';
 export const legoImage = 'docker.io/goacme/lego:v4.35.2';
 
 /** When a default changes, list the old one here and raise `ingressRevision`. */
-const earlierDefaults = ['docker.io/library/traefik:v3.6.12', 'docker.io/library/traefik:v3.7.9'];
+const earlierDefaults = ['v3.6.12', 'v3.7.9', 'v3.7.14'].map((tag) => `docker.io/library/traefik:${tag}`);
 
 /** Keeps an image that the owner chose, and replaces the default of an earlier release. */
 export const updatedImage = (installed: string | undefined, current: string): string =>
