@@ -28,7 +28,8 @@ import type { ComposeService } from './project.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import { webPortName } from '../../../../cluster/objects/network/site.ts';
 import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
-import { sharedSiteOf, siteKeys, siteOf } from './site.ts';
+import { refuseLostGuards } from './proxy-guards.ts';
+import { hasPassword, sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { TranslatedSite } from './site.ts';
 import { boundariesOf } from './closed.ts';
 import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
@@ -91,6 +92,7 @@ export function reachOf(context: ServiceContext): Reach {
   const isWebPublished = wanted.some(({ targetPort, protocol }) => targetPort === webPort && protocol === 'TCP');
   const paths = checkedPathsOf(context);
   const site = (paths.length > 0 ? sharedSiteOf : siteOf)(context, domains, isWebPublished);
+  if (webPort !== undefined) refuseLostGuards(context, hasPassword(context, domains));
   return { domains, paths, site, webPort, published, containerPorts, ports: distinct };
 }
 

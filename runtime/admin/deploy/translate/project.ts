@@ -98,6 +98,7 @@ export interface ComposeService {
   readonly deploy?: {
     readonly mode?: string;
     readonly endpoint_mode?: string;
+    readonly labels?: Named<string>;
     readonly replicas?: number;
     readonly placement?: { readonly constraints?: readonly string[] };
     readonly resources?: { readonly limits?: Resources; readonly reservations?: Resources };

@@ -75,6 +75,15 @@ export function sharedSiteOf(
   return { hosts: [], serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined, secrets: [] };
 }
 
+/** Whether each of these domains has a password, which its main service sets. */
+export function hasPassword(context: ServiceContext, domains: readonly string[]): boolean {
+  const isSet = (domain: string): boolean => {
+    const [, service = context.service] = mainServiceOf(context.project, domain) ?? [];
+    return valueOf({ ...context, service }, 'password', false) !== false;
+  };
+  return domains.length > 0 && domains.every(isSet);
+}
+
 /**
  * Reads a key of `x-shoal`. Converts "true" and "false" to booleans, since interpolated variables are always strings.
  */
