@@ -26,6 +26,18 @@ test('a lost value has a story, which repeats and is on the page', async () => {
   assert.ok(result.recording.peers.includes('workload'));
 });
 
+test("a page has the workload's own values, but the application's answers only with payloads", async () => {
+  const scenario = shelf('', { ...values, login: [...login, login[0]] });
+  const marksOf = async (record) => {
+    const { strings } = (await runScenario(scenario, { record })).recording;
+    return strings.filter((text) => text.startsWith('client ')).join('\n');
+  };
+  const marks = await marksOf('events');
+  assert.match(marks, /^client \d key\d+ gives "value\d+( value\d+)*"$/m);
+  assert.not.match(marks, /token|items/);
+  assert.match(await marksOf('payloads'), 'name="token"');
+});
+
 test('stale, doubled, foreign and one-sided values each fail their check', async () => {
   await assertFails(shelf('stale'), /no read is stale: value\d+ was acknowledged, but a later read lacked it/);
   await assertFails(shelf('doubled'), /no value is doubled: value\d+ was sent once, but shows 2 times/);

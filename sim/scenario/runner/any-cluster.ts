@@ -124,7 +124,8 @@ export interface ClusterEvents {
   /** Only from simulated programs. */
   activity: [activity: Activity];
   /** A workload's call, or a crash state's step, look or crash, for a lane of its own on the page. */
-  mark: [lane: string, kind: string, text: string];
+  /** `answer` is the application's, and may be secret. */
+  mark: [lane: string, kind: string, text: string, answer?: string];
   /** A replay has reached its stop, so no further fault or step begins. */
   halt: [];
   /** A step begins, other than a fault. */

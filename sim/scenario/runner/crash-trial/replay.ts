@@ -187,8 +187,9 @@ class Relay implements PodSource {
         host.pods.events.on('line', (line) => isShown() && this.pods.events.emit('line', line));
       },
       onAction: (kind, { text }, outcome) => {
-        const end = outcome && `${outcome.isOk ? 'gives' : 'fails with'} ${quoted(outcome)}`;
-        if (isShown()) this.events.emit('mark', testLane, kind, `${text} ${end ?? 'begins'}`);
+        const end = outcome && (outcome.isOk ? 'succeeds' : 'fails');
+        if (isShown())
+          this.events.emit('mark', testLane, kind, `${text} ${end ?? 'begins'}`, outcome && quoted(outcome));
       },
       onActivity: (activity) => void (isShown() && this.#show(activity)),
     };

@@ -140,7 +140,9 @@ export function recordPods(
     else if ('program' in activity) noteProgram(activity);
     else noteDisk(activity);
   });
-  events.on('mark', (lane, kind, text) => void log.add(lane, 'life', kind, text));
+  events.on('mark', (lane, kind, text, answer) => {
+    log.add(lane, 'life', kind, hasPayloads && answer !== undefined ? `${text}: ${answer}` : text);
+  });
   pods.events.on('line', ({ pod, text }) => void add(pod, 'output', 'print', text));
   for (const kind of ['paused', 'resumed'] as const) {
     pods.events.on(kind, (uid) => {

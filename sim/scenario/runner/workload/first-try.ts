@@ -2,10 +2,12 @@
 
 import type { Call } from '../../file/calls/call.ts';
 import { Unfit } from './driver.ts';
+import { failureWithAnswer } from './sessions.ts';
 import type { Reply } from './sessions.ts';
 
 export function explainFailure(reply: Reply, serviceNames: readonly string[]): string {
-  const { operation, answer, error } = reply;
+  const { operation, answer } = reply;
+  const error = failureWithAnswer(answer) ?? reply.error;
   const advice = adviceFor(reply, serviceNames);
   return `${operation} (${answer.call.text}) fails: ${error}${advice === undefined ? '' : `\n${advice}.`}`;
 }
@@ -14,7 +16,9 @@ export function explainFailure(reply: Reply, serviceNames: readonly string[]): s
 export function requireEmptyKey({ answer, error }: Reply): void {
   if (error === undefined) return;
   const advice = answer.status === 404 ? 'Add "status: [200, 404]"' : 'It must succeed, and show nothing';
-  throw new Unfit(`read (${answer.call.text}) fails for a key without values: ${error}\n${advice}.`);
+  throw new Unfit(
+    `read (${answer.call.text}) fails for a key without values: ${failureWithAnswer(answer) ?? error}\n${advice}.`,
+  );
 }
 
 function adviceOnAddress({ target }: Call, serviceNames: readonly string[]): string | undefined {

@@ -71,7 +71,8 @@ class Player implements WorkloadPlayer {
     this.#isDense = isDense;
     this.#random = createRandom(hash32(cluster.spec.seed, hashText('workload')));
     this.#reach = reachOf(cluster);
-    const mark = (kind: string, text: string): void => void cluster.events.emit('mark', clientsName, kind, text);
+    const mark = (kind: string, text: string, answer?: string): void =>
+      void cluster.events.emit('mark', clientsName, kind, text, answer);
     this.#sessions = new Sessions({ workload, reach: this.#reach, sleep: cluster.sleep, mark });
     this.#driver = new drivers[workload.kind](this.#driverParts());
     cluster.events.once('halt', () => this.stop());

@@ -1,6 +1,7 @@
 // A workload's clients. Each logs in when it has to, and makes one operation or transaction at a time.
 
 import type { Call } from '../../file/calls/call.ts';
+import { valuesIn } from '../../workload/history.ts';
 import type { Exchange } from '../../workload/history.ts';
 import type { Operation, Workload } from '../../file/workload.ts';
 import { Client } from '../calls/client.ts';
@@ -22,8 +23,8 @@ export interface SessionParts {
   readonly workload: Workload;
   readonly reach: ClusterReach;
   sleep(ms: number): Promise<void>;
-  /** For the debugger's page. */
-  mark(kind: string, text: string): void;
+  /** For the debugger's page, which shows `answer` only with payloads. */
+  mark(kind: string, text: string, answer?: string): void;
 }
 
 /** For the calls that must not fail for lack of time: logins, the first try and the last reads. */
@@ -187,7 +188,7 @@ export class Session {
     mark(operation, `${subject} begins`);
     const answer = await this.#client.call(calls, new Map(Object.entries(given)), timeoutMs);
     const error = errorOf(answer, operation);
-    mark(operation, `${subject} ${error === undefined ? `gives ${quoted(answer.text)}` : `fails: ${error}`}`);
+    mark(operation, `${subject} ${outcomeOf(answer, error)}`, quoted(answer.text));
     this.#failuresInRow = error === undefined ? 0 : this.#failuresInRow + 1;
     this.#isSpoiled ||= spoilsSession(answer) || this.#failuresInRow >= failuresInRowMax;
     const server = reach.serverName(answer.server, calledMs);
@@ -197,10 +198,27 @@ export class Session {
   }
 }
 
-function errorOf({ failure, text, isCut }: Answered, operation: Reply['operation']): string | undefined {
-  if (failure !== undefined) return text.trim() === '' ? failure.reason : `${failure.reason}, ${quoted(wordsOf(text))}`;
+/** Reports get passed around, so this quotes the application's errors, but not its data or its answers to a login. */
+function errorOf(answer: Answered, operation: Reply['operation']): string | undefined {
+  const { failure, isCut } = answer;
   // The rest may hold values, which must not count as lost.
-  return isCut && operation === 'read' ? 'the answer is too long to be read whole' : undefined;
+  if (failure === undefined)
+    return isCut && operation === 'read' ? 'the answer is too long to be read whole' : undefined;
+  const isData = operation === 'login' || failure.kind === 'unexpected' || failure.kind === 'unanswered';
+  // A redirect's query may hold a token.
+  return isData ? failure.reason.replace(/(, to [^?#]*).*/s, '$1') : failureWithAnswer(answer);
+}
+
+export function failureWithAnswer({ failure, text }: Answered): string | undefined {
+  if (failure === undefined) return undefined;
+  return text.trim() === '' ? failure.reason : `${failure.reason}, ${quoted(wordsOf(text))}`;
+}
+
+/** Of the answer, it names only the workload's own values. */
+function outcomeOf({ text }: Answered, error: string | undefined): string {
+  if (error !== undefined) return `fails: ${error}`;
+  const values = valuesIn(text);
+  return values.length === 0 ? 'succeeds' : `gives ${quoted(values.join(' '))}`;
 }
 
 /** A connection is suspect after any error. A login outlasts an outage, and is costly to repeat. */
