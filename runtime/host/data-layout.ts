@@ -117,7 +117,7 @@ export const parts = {
 export type Part = keyof typeof parts;
 
 /** The fencing watchdog's records, which root keeps in memory. */
-export const watchdogLayout: Layout = [files('(heartbeat|[^/]+.json)(.\\d+)?')];
+export const watchdogLayout: Layout = [files('(heartbeat|[^/]+.(json|killed))(.\\d+)?')];
 
 /** What Node's compile cache puts into a directory. */
 export const compileCacheLayout: Layout = [trees('v\\d+.\\d+.\\d+-[\\w-]+')];
