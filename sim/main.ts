@@ -1,8 +1,8 @@
-// The entry point of `npm run sim` and `shoal sim`.
+// The entry point of `npm run sim`: the commands of `shoal sim`, and those that test Shoal itself.
 
-import { endWithParent } from './cli/follow-parent.ts';
 import { resolveOwnImportsQuickly } from './world/own-imports.ts';
 
-endWithParent();
 resolveOwnImportsQuickly();
-await import('./cli/program.ts');
+const { runProgram } = await import('./cli/program.ts');
+const { rigProgram } = await import('./cli/rig-program.ts');
+await runProgram(rigProgram());

@@ -41,7 +41,7 @@ const actorLevels = { member: 4, worker: 4, peer: 3, 'node-api': 2, leader: 2, a
 
 /** And for sim/. Shoal's own rig, swarm/, is at the level of scenario/, and no users' tool imports it. */
 const simLevels = {
-  'main.ts': 6, 'index.ts': 5, cli: 5, check: 4, operator: 4, real: 4, serve: 3, rehearse: 3, lab: 3, scenario: 2, swarm: 2, page: 1, programs: 1, world: 0,
+  'main.ts': 6, 'user-main.ts': 6, 'index.ts': 5, cli: 5, check: 4, operator: 4, real: 4, serve: 3, rehearse: 3, lab: 3, scenario: 2, swarm: 2, page: 1, programs: 1, world: 0,
 };
 
 /** Packages without a door to the world, by folder of the core. */
@@ -53,7 +53,7 @@ const purePackages: Readonly<Record<string, readonly string[]>> = {
 
 /** Files that are started, not imported. */
 const entries = [
-  /^bench\/(deploy\/rounds|kubernetes\/worker|workers\/hollow|file-loads)\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/main\.ts$/, /^bench\/main\.ts$/, /^test\/(run|runner\/run-batch)\.ts$/,
+  /^bench\/(deploy\/rounds|kubernetes\/worker|workers\/hollow|file-loads)\.ts$/,/^runtime\/cli\/shoal\.ts$/, /^sim\/(user-)?main\.ts$/, /^bench\/main\.ts$/, /^test\/(run|runner\/run-batch)\.ts$/,
   /^tools\/\w+\/main\.ts$/, /^test\/(conformance|coverage|dense|extremes|machines|mover|newer|scripts|week|differential(\/lab|\/node|\/scheduler|\/rehearse)?)\/main\.ts$/, /^test\/conformance\/archive-registry\.ts$/, /^test\/e2e\/(fuzz-main|compose\/planted-faults)\.ts$/,
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/, /^runtime\/peer\/stop-volumes-main\.ts$/,

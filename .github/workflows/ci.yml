@@ -56,7 +56,7 @@ jobs:
           node-version: 26
       # npm lacks some versions of Node for Macs.
       - run: npm ci --ignore-scripts && npm link --ignore-scripts
-      - run: cd "$RUNNER_TEMP" && shoal sim --seed 7
+      - run: cd "$RUNNER_TEMP" && shoal sim run "$GITHUB_WORKSPACE/examples/scenarios/maintenance.yaml"
       - run: npm run release
       - name: Test the client and the simulator
         run: >-

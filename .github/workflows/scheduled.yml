@@ -24,7 +24,7 @@ jobs:
       - name: Simulate 1,000 seeds that no earlier run has had
         run: |
           first=$((1000000 + GITHUB_RUN_NUMBER * 1000))
-          npm run sim -- swarm --seeds "$first..$((first + 999))" --workers 4 --keep-going --save-failures failures
+          npm run sim -- swarm --seeds "$first..$((first + 999))" --jobs 4 --keep-going --save-failures failures
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
@@ -45,7 +45,7 @@ jobs:
         with:
           node-version: 26
       - run: npm ci
-      - run: npm run sim -- mutants --area ${{ matrix.area }} --workers 4
+      - run: npm run sim -- mutants --area ${{ matrix.area }} --jobs 4
 
   searches:
     if: github.event.schedule != '17 5 * * 0'

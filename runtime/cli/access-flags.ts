@@ -45,10 +45,7 @@ export function addAccessCommands(program: Command): readonly Command[] {
     )
     .option('--api-server <url>', "the API's address for that person (default: those in your kubeconfig)")
     .option('--out <file>', 'the file to create, or - for standard output (default: NAME.kubeconfig)')
-    .addOption(new Option('-o, --output <file>', 'the same as --out').conflicts('out').hideHelp())
-    .action(async (name: string, { out, ...flags }: GrantFlags & { out?: string }) =>
-      (await import('./access.ts')).grant(name, out === undefined ? flags : { ...flags, output: out }),
-    );
+    .action(async (name: string, flags: GrantFlags) => (await import('./access.ts')).grant(name, flags));
   access
     .command('list')
     .description('show who was granted what')

@@ -35,7 +35,7 @@ export interface GrantFlags extends ClientFlags {
   readonly previewLifetime?: number;
   readonly ttl: number;
   readonly apiServer?: string;
-  readonly output?: string;
+  readonly out?: string;
 }
 
 interface ClusterEntry {
@@ -48,7 +48,7 @@ const ttlMsMin = 600_000,
   ttlMsMax = 2 ** 32 * 1000;
 
 export async function grant(name: string, flags: GrantFlags): Promise<void> {
-  const { confine, output = `${name}.kubeconfig` } = flags;
+  const { confine, out: output = `${name}.kubeconfig` } = flags;
   refuseWrongName(name);
   if (flags.ttl < ttlMsMin || flags.ttl > ttlMsMax) throw new WrongCall('--ttl must be from 10m to 49000d');
   if (flags.apiServer !== undefined && URL.parse(flags.apiServer)?.protocol !== 'https:')

@@ -33,7 +33,7 @@ export function addCheck(program: Command): Command {
     )
     .option('--no-patches', "don't look for patches")
     .option('--budget <duration>', 'begin no plan after this much real time (default: 10m)')
-    .option('--jobs, --workers <n>', 'number of threads (default: one for each core, up to 4)', number)
+    .option('--jobs <n>', 'number of threads (default: one for each core, up to 4)', number)
     .addHelpText(
       'after',
       `

@@ -64,7 +64,7 @@ function completions(program: Command, words: readonly string[]): readonly strin
 function wordsInHelp(before: readonly string[]): readonly string[] {
   const flagAt = before.findIndex((word) => word.startsWith('-'));
   const names = flagAt < 0 ? before : before.slice(0, flagAt);
-  const { stdout } = spawnSync(process.execPath, [process.argv[1] ?? '', ...names, '--help-all'], { encoding: 'utf8' });
+  const { stdout } = spawnSync(process.execPath, [process.argv[1] ?? '', ...names, '--help'], { encoding: 'utf8' });
   const commands = flagAt < 0 ? (stdout.match(/^Commands.*:\n(.+\n)*/gm)?.join('') ?? '') : '';
   return [
     ...(stdout.match(/(?<=^ {2}(-\w, )?)--[\w-]+/gm) ?? []),

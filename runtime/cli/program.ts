@@ -182,11 +182,6 @@ clientFlags(program.command('dashboard').description('open the dashboard in a br
   .option('--no-open', 'only print the link'))
   .action(async (flags: DashboardFlags) => (await import('./dashboard.ts')).dashboard(flags));
 
-clientFlags(program.command('promote', { hidden: true }).description('the same as `shoal role NAME member`')
-  .argument('<name>', 'the worker')
-  .option('-y, --yes', 'do not ask for confirmation'))
-  .action(lazy(async () => (await import('./membership/promote.ts')).promote));
-
 clientFlags(addRecover(program));
 
 program.command('reset').description('remove a stopped peer, its pods and its network rules from this machine; as root, also the containers and rules of other stopped peers')

@@ -38,7 +38,7 @@ export function addRehearse(program: Command): Command {
     )
     .option('--no-fixes', "don't look for fixes")
     .option('--scheduler-policy <name|file>', 'the policy that the peers were started with')
-    .option('--jobs, --workers <n>', 'number of threads (default: one for each core, if the cluster is large)', number)
+    .option('--jobs <n>', 'number of threads (default: one for each core, if the cluster is large)', number)
     .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json', 'csv']).default('table'))
     .option('--detailed-exit-code', 'exit with 3 instead of 1 if no weakness was found but something is unknown')
     .option('--page <file.html>', 'also write a page with charts')

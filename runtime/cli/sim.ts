@@ -13,7 +13,7 @@ const passedOn = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The exit code. As shells have it, 128 and the signal's number where one ended it. */
 export async function sim(args: readonly string[], input?: string): Promise<number> {
-  const file = fileURLToPath(new URL(`../../sim/main${extname(import.meta.url)}`, import.meta.url));
+  const file = fileURLToPath(new URL(`../../sim/user-main${extname(import.meta.url)}`, import.meta.url));
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', file, ...args],
     {
       stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],

@@ -1,4 +1,4 @@
-// `sim campaign --manifest`: a swarm for a whole cluster, as an Indexed Job on any Kubernetes. Each pod takes
+// `npm run sim -- job`: a swarm for a whole cluster, as an Indexed Job on any Kubernetes. Each pod takes
 // its part of the seeds by its index. What always holds: it prints and applies nothing; every seed is in one
 // part and in one only.
 
@@ -10,13 +10,12 @@ import type { DrawFlags } from './options.ts';
 import { partsMax, partVariable } from './swarm.ts';
 
 interface CampaignFlags extends DrawFlags {
-  readonly manifest?: boolean;
   readonly seeds: readonly [number, number];
-  readonly completions: number;
+  readonly shards: number;
   readonly parallelism: number;
   readonly image: string;
   readonly name: string;
-  readonly workers: number;
+  readonly jobs: number;
 }
 
 const seedsDefault = [1, 100_000] as const;
@@ -28,14 +27,13 @@ const finalExitCodes = [1, 2] as const;
 const retriesPerIndex = 3;
 
 export function campaignCommand(): Command {
-  return drawFlags(new Command('job').alias('campaign')
+  return drawFlags(new Command('job')
     .description('print an Indexed Job that runs a swarm on any Kubernetes')
-    .option('--manifest', 'print the Job as YAML (the default; nothing is applied)')
     .addOption(new Option('--seeds <a..b>', 'range of seeds, inclusive')
       .argParser(range).default(seedsDefault, seedsDefault.join('..')))
-    .option('--shards, --completions <n>', 'number of shards; each runs in one pod', integer(1, partsMax), 100)
+    .option('--shards <n>', 'number of shards; each runs in one pod', integer(1, partsMax), 100)
     .option('--parallelism <n>', 'number of pods that run at once', integer(1, partsMax), 10)
-    .option('--image <image>', 'container image with `shoal` on its PATH', `shoal:${packageVersion().slice(1)}`)
+    .option('--image <image>', 'container image whose working directory is a checkout', `shoal:${packageVersion().slice(1)}`)
     .option('--name <name>', 'name of the Job', 'shoal-sim')
     .option(...workersOption))
     .action((flags: CampaignFlags) => { process.stdout.write(manifestText(flags)); });
@@ -43,20 +41,21 @@ export function campaignCommand(): Command {
 
 export function manifestText(flags: CampaignFlags): string {
   return [
-    `# Runs seeds ${flags.seeds.join('..')} in ${flags.completions} parts: kubectl apply -f this.`,
-    '# Needs Kubernetes 1.29 or later. An image with `shoal` on its path, after `npm pack`:',
+    `# Runs seeds ${flags.seeds.join('..')} in ${flags.shards} parts: kubectl apply -f this.`,
+    '# Needs Kubernetes 1.29 or later. Build the image in a checkout:',
     '#     FROM node:26-slim',
-    '#     COPY shoal-*.tgz /tmp/',
-    '#     RUN npm install --global /tmp/shoal-*.tgz',
+    '#     WORKDIR /shoal',
+    '#     COPY . .',
+    '#     RUN npm ci --omit=dev --ignore-scripts',
     `# Which parts failed: kubectl get job ${flags.name} -o jsonpath='{.status.failedIndexes}'`,
     `# What failed in them: kubectl logs -l batch.kubernetes.io/job-name=${flags.name} --prefix --tail -1`,
-    '# For totals and coverage of rare states, pipe those logs into: shoal sim collect -',
+    '# For totals and coverage of rare states, pipe those logs into: npm run sim -- collect -',
     stringify(manifest(flags), { lineWidth: 0 }),
   ].join('\n');
 }
 
 function manifest(flags: CampaignFlags): unknown {
-  const { name, completions, parallelism, image, seeds, workers } = flags;
+  const { name, shards: completions, parallelism, image, seeds, jobs: workers } = flags;
   const cpu = `${workers * cpuMilliPerWorker}m`, memory = `${workers * memoryMiPerWorker}Mi`;
   return {
     apiVersion: 'batch/v1', kind: 'Job', metadata: { name },
@@ -76,8 +75,8 @@ function manifest(flags: CampaignFlags): unknown {
           containers: [{
             name: 'sim', image,
             command: [
-              'shoal', 'sim', 'swarm', '--seeds', seeds.join('..'), '--parts', String(completions),
-              '--workers', String(workers), '--keep-going', '--marks',
+              'node', 'sim/main.ts', 'swarm', '--seeds', seeds.join('..'), '--shards', String(completions),
+              '--jobs', String(workers), '--keep-going', '--marks',
               ...drawText(flags).split(' ').filter(Boolean),
             ],
             env: [{

@@ -13,7 +13,8 @@ import { checkPageName, writePage } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';
 import { optimizeLater } from './v8-flags.ts';
 
-interface Request extends Omit<CheckOptions, 'files'> {
+interface Request extends Omit<CheckOptions, 'files' | 'workers'> {
+  readonly jobs?: number;
   readonly filename: string[];
   readonly budget?: string;
   readonly output: 'text' | 'json';
@@ -37,9 +38,9 @@ export async function checkFromRequest(json: string): Promise<void> {
     sarif,
     junit,
     page,
-    workers = Math.min(workersMax, availableParallelism()),
+    jobs: workers = Math.min(workersMax, availableParallelism()),
   } = request;
-  if (!Number.isInteger(workers) || workers < 1) throw new BadInput('--workers must be 1 or more');
+  if (!Number.isInteger(workers) || workers < 1) throw new BadInput('--jobs must be 1 or more');
   if (page !== undefined) checkPageName(page);
   const inputs = [...files, ...from, request.waivers ?? '', request.nodes ?? ''].map((path) => resolve(path));
   const clash = [sarif, junit].find(

@@ -16,7 +16,7 @@ import { bar, createProgressLine, durationText } from './progress.ts';
 interface CheckFlags extends DrawFlags {
   readonly seeds: readonly [number, number];
   readonly share: number;
-  readonly workers: number;
+  readonly jobs: number;
 }
 
 const shareDefault = 0.1;
@@ -24,7 +24,7 @@ const shareDefault = 0.1;
 const shareSalt = 0x63686b;
 
 export function checkCommand(): Command {
-  return drawFlags(new Command('determinism').alias('check')
+  return drawFlags(new Command('determinism')
     .description('run a sample of seeds twice and compare every event; for manifests, use `shoal check`')
     .requiredOption('--seeds <a..b>', 'range of seeds, inclusive', range)
     .option('--share <p>', 'fraction to sample, such as 10% or 0.1 (at least one seed)', share, shareDefault)
@@ -62,7 +62,7 @@ async function check(flags: CheckFlags): Promise<void> {
       used.stop();
     }
   };
-  await Promise.all(Array.from({ length: Math.min(flags.workers, seeds.length) }, lane));
+  await Promise.all(Array.from({ length: Math.min(flags.jobs, seeds.length) }, lane));
   line.end();
   console.log(`${done} seeds run twice, ${different} differ, ${events} events the same in `
     + durationText(performance.now() - startedMs));

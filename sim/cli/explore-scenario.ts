@@ -43,7 +43,7 @@ export interface ExploreFlags extends OpenOptions, ReportFlags, CrashFlags {
   readonly budget?: string;
   readonly runs?: number;
   readonly seed?: number;
-  readonly workers: number;
+  readonly jobs: number;
   readonly out: string;
   readonly output: 'text' | 'json';
 }
@@ -104,7 +104,15 @@ export async function exploreScenario(file: string | undefined, flags: ExploreFl
   });
   // Node drops a pending signal when its last listener goes, so the two overlap.
   stopQuitting();
-  const options = { ...flags, budgetMs: budget.data, signal: interrupt.signal, onRun, onFinding, onShrink };
+  const options = {
+    ...flags,
+    workers: flags.jobs,
+    budgetMs: budget.data,
+    signal: interrupt.signal,
+    onRun,
+    onFinding,
+    onShrink,
+  };
   const crashes = await planCrashStates(opened, opened.source !== source, options, progress);
   if (crashes?.isAlone)
     return exploreCrashStates(

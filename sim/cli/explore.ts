@@ -39,12 +39,7 @@ export function exploreCommand(): Command {
     )
     .option('--runs <n>', 'try this many plans at most', integer(1, 100_000))
     .option('--seed <n>', "override the scenario's seed", seed)
-    .option(
-      '--jobs, --workers <n>',
-      'number of threads',
-      integer(1, workersMax),
-      Math.min(workersMax, availableParallelism()),
-    )
+    .option('--jobs <n>', 'number of threads', integer(1, workersMax), Math.min(workersMax, availableParallelism()))
     .option('--out <folder>', 'where to save the findings, as scenarios', 'findings')
     .addOption(new Option('-o, --output <format>', 'how to print the result').choices(['text', 'json']).default('text'))
     .option('--page <file.html>', "also write the report as a page, with the first finding's debugger", checkPageName)

@@ -28,7 +28,7 @@ import { bar, createProgressLine, durationText } from './progress.ts';
 interface Flags {
   readonly data?: string;
   readonly out?: string;
-  readonly workers: number;
+  readonly jobs: number;
   readonly fresh?: boolean;
   readonly page?: string;
 }
@@ -109,7 +109,7 @@ async function executeMissing(experiment: Study, runs: readonly Run[], flags: Fl
   });
   const redraw = setInterval(show, redrawMs, false);
   const reminder = setInterval(show, reminderMs, true);
-  await executeAll(experiment, missing, flags.workers, (result) => {
+  await executeAll(experiment, missing, flags.jobs, (result) => {
     saveResult(dir, result);
     executed += 1;
     show(executed % Math.ceil(missing.length / 10) === 0);
@@ -130,7 +130,7 @@ export async function shard(file: string, flags: Flags & { index: number; shards
   if (flags.index >= flags.shards) throw new BadInput('--index counts from 0, so it must be less than --shards');
   const experiment = await loadStudy(file, flags.data);
   const share = experiment.runs.filter((_, at) => at % flags.shards === flags.index);
-  await executeAll(experiment, share, flags.workers, (result) => console.log(JSON.stringify(result)));
+  await executeAll(experiment, share, flags.jobs, (result) => console.log(JSON.stringify(result)));
 }
 
 export async function collect(file: string, flags: Flags): Promise<void> {

@@ -29,7 +29,7 @@ export function labCommand(): Command {
       )
       .option('--data <dir>', "the folder that holds the traces (default: the experiment's folder)");
   const out = new Option('--out <dir>', 'the folder for results (default: ./EXPERIMENT-results)');
-  const workers = new Option('--jobs, --workers <n>', 'runs at a time')
+  const jobs = new Option('--jobs <n>', 'runs at a time')
     .argParser(integer(1, 1_024))
     .default(availableParallelism(), 'all cores');
   const page = new Option(
@@ -41,7 +41,7 @@ export function labCommand(): Command {
   command('run', 'execute the runs that have no result yet, and write tables and plots (the default)')
     .addOption(out)
     .addOption(page)
-    .addOption(workers)
+    .addOption(jobs)
     .option('--fresh', 'repeat runs that already have a result')
     .option('--nodes <n>', "with a job log: the cluster's nodes (default: from the log)", integer(1, 100_000))
     .option('--cores <n>', 'with a job log: the cores of each node', integer(1, 1_000_000))
@@ -54,7 +54,7 @@ export function labCommand(): Command {
   command('verify', 'repeat the first seeds in the full simulator, and compare how both rank the policies')
     .option('--seeds <n>', "how many of the study's seeds, or a range such as 3..4", seeds, 2)
     .addOption(out)
-    .addOption(workers)
+    .addOption(jobs)
     .option('--fresh', 'repeat runs that already have a result')
     .action(async (file, flags) => (await actions()).verify(file, flags));
   command('job', 'print an Indexed Job that executes the runs on any Kubernetes cluster')
@@ -65,7 +65,7 @@ export function labCommand(): Command {
     .action(async (file, flags) => (await actions()).job(file, flags));
   command('shard', 'execute a share of the runs, and print each result as a line of JSON')
     .requiredOption('--shards <n>', 'the number of shares', integer(1, 10_000))
-    .addOption(workers)
+    .addOption(jobs)
     .addOption(
       new Option('--index <n>', 'which share, from 0')
         .env('JOB_COMPLETION_INDEX')

@@ -19,7 +19,7 @@ interface MutantsFlags {
   readonly area?: Area;
   readonly batches: number;
   readonly seeds: number;
-  readonly workers: number;
+  readonly jobs: number;
   readonly minutes?: number;
   readonly peers?: number;
   readonly json?: string;
@@ -39,7 +39,7 @@ export function mutantsCommand(): Command {
     .addOption(new Option('--area <area>', 'test only the mutants of this area').choices(areas))
     .option('--batches <n>', 'independent batches of seeds', integer(1, batchesMax), 20)
     .option('--seeds <n>', 'maximum seeds per batch', integer(1, seedsMax), 200)
-    .option('--jobs, --workers <n>', 'number of worker processes', integer(1, workersMax), 2)
+    .option('--jobs <n>', 'number of worker processes', integer(1, workersMax), 2)
     .option('--minutes <n>', 'simulated minutes (default: set by each mutant)', minutes)
     .option('--peers <n>', 'number of peers (default: set by each mutant)', integer(1, peersMax))
     .option('--json <file>', 'read and update results in this file (default with --write: its name with .json)')
@@ -107,7 +107,7 @@ function list(chosen: readonly Mutant[]): void {
 }
 
 async function huntOne(mutant: Mutant, flags: MutantsFlags): Promise<Hunt> {
-  const { batches, seeds, workers } = flags;
+  const { batches, seeds, jobs: workers } = flags;
   const startedMs = performance.now();
   const found = await hunt(mutant, {
     batches, seeds, workers, ...flags.peers === undefined ? {} : { peers: flags.peers },

@@ -12,7 +12,6 @@ import type { FaultClass, FaultPlan } from '../world/faults/plan.ts';
 import { userNames } from '../world/faults/users.ts';
 import { BadInput } from '../world/artefact.ts';
 import { createRandom, hash32 } from '../../cluster/random.ts';
-import { rigOptionsHeading } from './help.ts';
 
 /** What plans are drawn with. */
 export interface DrawFlags {
@@ -53,20 +52,11 @@ function orList<T>(names: readonly string[], parse: (text: string) => T): (text:
   };
 }
 
-/** Lists the flags that only test Shoal itself under a heading of their own. */
-export function withGroupedHelp(command: Command): Command {
-  const internal = ['--twin', '--plan', ...drawFlags(command.createCommand()).options.map(({ long }) => long)];
-  for (const option of command.options) {
-    if (internal.includes(option.long)) option.helpGroup(rigOptionsHeading);
-  }
-  return command;
-}
-
-export const workersOption = ['--jobs, --workers <n>', 'number of worker processes', integer(1, workersMax), 1] as const;
+export const workersOption = ['--jobs <n>', 'number of worker processes', integer(1, workersMax), 1] as const;
 
 /** For a scenario, whose runs take all cores unless the flag is given. */
-export const jobsOf = (command: Command): number => (command.getOptionValueSource('workers') === 'cli'
-  ? command.getOptionValue('workers') as number : Math.min(workersMax, availableParallelism()));
+export const jobsOf = (command: Command): number => (command.getOptionValueSource('jobs') === 'cli'
+  ? command.getOptionValue('jobs') as number : Math.min(workersMax, availableParallelism()));
 
 export const shrinkDefaults = { runs: 500, seconds: 900 } as const;
 

@@ -13,7 +13,8 @@ import { checkPageName, writePage } from './outputs.ts';
 import type { OutputFlags } from './outputs.ts';
 import { bar, createProgressLine } from './progress.ts';
 
-interface Request extends OutputFlags, RehearseOptions {
+interface Request extends OutputFlags, Omit<RehearseOptions, 'workers'> {
+  readonly jobs?: number;
   readonly source?: string | Inventory;
   readonly filename?: string[];
   /** In base64: what the user piped into `-f -`. */
@@ -40,6 +41,7 @@ export async function rehearseFromStdin(): Promise<void> {
   let printedMs = performance.now();
   const rehearsal = await rehearse(source, {
     ...request,
+    workers: request.jobs,
     failures: request.failure,
     namespaces: request.namespace,
     scheduler: schedulerOf(request.schedulerPolicy),

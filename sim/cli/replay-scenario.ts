@@ -1,4 +1,4 @@
-// `sim replay` and `sim report` of a saved scenario: `sim run` with the flags that its failure needs.
+// `sim replay` of a saved scenario: `sim run` with the flags that its failure needs.
 
 import { at } from '../../cluster/objects/fields.ts';
 import { readDocuments } from '../scenario/file/read.ts';
@@ -13,10 +13,4 @@ export async function replayScenario(
   const strict = at(recorded, 'violation') === undefined || at(recorded, 'isSymptom') === true;
   const runImages = at(recorded, 'images') !== undefined;
   await runScenarioFile(file, { ...flags, output: 'table', seed: undefined, strict, runImages });
-}
-
-/** As for a saved plan, the exit code is 0 if there is a page, whatever that says. */
-export async function reportScenario(file: string, page: string): Promise<void> {
-  await replayScenario(file, { page });
-  process.exitCode = 0;
 }

@@ -2,22 +2,31 @@
 // What always holds: exit code 1 if an oracle speaks, or if the same code gives the trace differs from the recording.
 
 import { Command } from 'commander';
-import { differences, planDigest, provenance, readRecipe } from '../world/artefact.ts';
+import { BadInput, differences, planDigest, provenance, readRecipe } from '../world/artefact.ts';
 import type { Artefact, Provenance } from '../world/artefact.ts';
 import type { Violation } from '../world/check/oracle.ts';
 import { ranElsewhere } from '../swarm/mutants/launch.ts';
+import { checkPageName } from './outputs.ts';
+import type { PlanPageFlags } from './plan-page.ts';
 import { optimizeLater } from './v8-flags.ts';
+
+interface ReplayFlags extends PlanPageFlags { readonly trace?: boolean; readonly page?: string }
 
 export function replayCommand(): Command {
   return new Command('replay')
-    .description('repeat a saved failure, or a saved run or plan, which is compared with its recorded trace')
-    .argument('<file>', 'written by `explore`, `run --save`, `swarm --save-failures` or `shrink`')
+    .description('repeat a saved failure')
+    .argument('<file>', 'written by `explore`, `run --save` or `shrink`')
     .option('--trace', 'print a line per event')
+    .option('--page <file.html>', "also write the debugger's page", checkPageName)
     .action(replay);
 }
 
-async function replay(file: string, { trace }: { readonly trace?: boolean }): Promise<void> {
-  if (/\.ya?ml$/i.test(file)) return (await import('./replay-scenario.ts')).replayScenario(file, trace ? { trace } : {});
+async function replay(file: string, flags: ReplayFlags): Promise<void> {
+  const { trace, page } = flags;
+  const isScenario = /\.ya?ml$/i.test(file);
+  const choosesEvents = flags.events !== undefined || flags.until !== undefined;
+  if (choosesEvents && (isScenario || page === undefined)) throw new BadInput('--events and --until need a plan and --page');
+  if (isScenario) return (await import('./replay-scenario.ts')).replayScenario(file, flags);
   const recipe = readRecipe(file);
   if (await ranElsewhere(recipe.mutant)) return;
   const { perform } = await import('./perform.ts');
@@ -25,6 +34,7 @@ async function replay(file: string, { trace }: { readonly trace?: boolean }): Pr
   const result = perform(recipe, trace === true, `sim replay ${file} --trace`);
   const verdict = compare(recipe.recorded, result, provenance());
   console.log(verdict.text);
+  if (page !== undefined) await (await import('./plan-page.ts')).writePlanPage(page, recipe, verdict.text, flags);
   process.exitCode = result.violation === null && !verdict.wrong ? 0 : 1;
 }
 

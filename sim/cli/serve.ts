@@ -75,7 +75,6 @@ async function steer(
 
 function operatorCommand(): Command {
   return new Command('operator')
-    .alias('test')
     .description('look for bugs in an operator by running it under crashes, lost replies and stale views')
     .usage('[options] <scenario> [-- command...]')
     .argument('<scenario>', 'the steps to take the operator through; see docs/simulating/operators.md')

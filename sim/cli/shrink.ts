@@ -23,7 +23,7 @@ interface ShrinkFlags {
   readonly out?: string;
   readonly seed?: number;
   readonly runImages?: boolean;
-  readonly workers: number;
+  readonly jobs: number;
   readonly runs: number;
   readonly seconds: number;
 }
@@ -68,7 +68,7 @@ async function shrinkFile(file: string, flags: ShrinkFlags, command: Command): P
     const size = sizeOf(plan, outcome.users.length);
     line.print(`${outcome.violation?.oracle} fails with ${size}; looking for a smaller plan`);
     const found = await shrink({
-      job, outcome, lanes: flags.workers, runsMax: flags.runs,
+      job, outcome, lanes: flags.jobs, runsMax: flags.runs,
       run: (each) => crew.run(each),
       timeIsUp: () => interrupted || performance.now() - startedMs > flags.seconds * 1000,
       onProgress: showing(line, flags.runs),

@@ -1,4 +1,4 @@
-// `sim sum FILE`: what the parts of a campaign have said, added up. A rare state need not be reached by each
+// `npm run sim -- collect FILE`: what the parts of a campaign have said, added up. A rare state need not be reached by each
 // part, but by one of them. What always holds: exit code 1 if a seed failed in any part, or if no part has
 // reached some rare state.
 
@@ -14,7 +14,7 @@ export interface Sum {
 }
 
 export function sumCommand(): Command {
-  return new Command('collect').alias('sum')
+  return new Command('collect')
     .description('total the results of a `sim job`')
     .argument('<file>', 'the concatenated logs of its pods, or - for standard input')
     .action(sum);

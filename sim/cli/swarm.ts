@@ -19,14 +19,14 @@ import type { ProgressLine } from './progress.ts';
 
 export interface SwarmFlags extends DrawFlags {
   readonly seeds: readonly [number, number];
-  readonly workers: number;
+  readonly jobs: number;
   readonly keepGoing?: boolean;
   readonly saveFailures?: string;
   readonly marks?: boolean;
   readonly record?: string;
   readonly quieter?: string;
-  readonly parts?: number;
-  readonly part?: number;
+  readonly shards?: number;
+  readonly shard?: number;
 }
 
 /** Where an Indexed Job says which part a pod is. */
@@ -52,8 +52,8 @@ export function swarmCommand(): Command {
     .option('--marks', 'count rare states, and fail if one was never reached (with --shards, see `sim collect`)')
     .option('--record <file>', 'record passed seeds in this file, and skip them next time')
     .option('--quieter <why>', 'keep the record after checks were only relaxed; give the reason', reason)
-    .option('--shards, --parts <n>', 'run only one of N equal shards of the seeds', integer(1, partsMax))
-    .option('--shard, --part <k>', `which shard, from 0 (default: $${partVariable})`, part)
+    .option('--shards <n>', 'run only one of N equal shards of the seeds', integer(1, partsMax))
+    .option('--shard <k>', `which shard, from 0 (default: $${partVariable})`, part)
     .action(swarm);
 }
 
@@ -85,7 +85,7 @@ export async function swarm(flags: SwarmFlags): Promise<void> {
   // What was counted by then is worth knowing.
   process.once('SIGINT', () => interruption.abort());
   const result = await runSwarm({
-    seeds: seedsBetween(from, to, record), of, workers: flags.workers,
+    seeds: seedsBetween(from, to, record), of, workers: flags.jobs,
     keepGoing: flags.keepGoing === true, canary: flags.canary ?? null, draw: (seed) => draw(seed, flags),
     startWorker: () => startWorker({ launch }), signal: interruption.signal,
     onResult(each, sums) {
@@ -100,7 +100,7 @@ export async function swarm(flags: SwarmFlags): Promise<void> {
   console.log(sumsText(result, of, performance.now() - startedMs));
   if (record !== null) console.log(recordText(record));
   const reached = record?.marks() ?? result.marks;
-  const missed = flags.marks === true && flags.parts === undefined ? neverReached(reached) : [];
+  const missed = flags.marks === true && flags.shards === undefined ? neverReached(reached) : [];
   if (flags.marks === true) console.log(marksText(reached));
   const failed = result.failures.size > 0 || missed.length > 0;
   process.exitCode = failed ? 1 : interruption.signal.aborted ? interruptedCode : 0;
@@ -108,16 +108,16 @@ export async function swarm(flags: SwarmFlags): Promise<void> {
 
 /** The seeds of this part; there may be none, where there are fewer seeds than parts. */
 export function partOf(
-  { seeds: [from, to], parts, part: chosen }: Pick<SwarmFlags, 'seeds' | 'parts' | 'part'>,
+  { seeds: [from, to], shards: parts, shard: chosen }: Pick<SwarmFlags, 'seeds' | 'shards' | 'shard'>,
   variable: string | undefined,
 ): readonly [number, number] {
   if (parts === undefined) {
-    if (chosen !== undefined) throw new BadInput('--part needs --parts');
+    if (chosen !== undefined) throw new BadInput('--shard needs --shards');
     return [from, to];
   }
   const index = chosen ?? (variable === undefined || variable === '' ? NaN : Number(variable));
   if (!Number.isInteger(index) || index < 0 || index >= parts) {
-    throw new BadInput(`--parts ${parts} needs --part, or ${partVariable} in the environment, `
+    throw new BadInput(`--shards ${parts} needs --shard, or ${partVariable} in the environment, `
       + `from 0 to ${parts - 1}; it is ${chosen ?? variable ?? 'not set'}`);
   }
   const count = to - from + 1, start = (k: number): number => from + Math.floor(count * k / parts);

@@ -27,7 +27,7 @@ export function jobFor(experiment: Experiment, options: JobOptions): { name: str
   const container = {
     name: 'lab',
     image,
-    command: ['shoal', 'lab', 'shard', `/lab/${files[0]?.path}`, '--data=/data', `--shards=${shards}`, '--workers=1'],
+    command: ['shoal', 'lab', 'shard', `/lab/${files[0]?.path}`, '--data=/data', `--shards=${shards}`, '--jobs=1'],
     resources: { requests: { cpu: '1', memory }, limits: { memory } },
     volumeMounts: [{ name: 'lab', mountPath: '/lab', readOnly: true }],
   };

@@ -3,7 +3,6 @@
 import { defineConfig } from 'vitepress';
 import type { MarkdownOptions } from 'vitepress';
 import { licensesFile, listLicenses } from '../licenses.ts';
-import { forwardingScript } from '../moved.ts';
 import { guideSidebar, neighboursOf, referenceSidebar } from './navigation.ts';
 import { search, searchByPage } from './search.ts';
 
@@ -73,8 +72,6 @@ export default defineConfig({
   markdown,
   transformPageData({ relativePath, frontmatter }) {
     Object.assign(frontmatter, neighboursOf(`/${relativePath.replace(/\.md$/, '')}`));
-    const script = forwardingScript(relativePath);
-    if (script !== null) frontmatter['head'] = [['script', {}, script]];
   },
   vite: { plugins: [searchByPage, listLicenses], build: { chunkSizeWarningLimit: 4_000, reportCompressedSize: false } },
   themeConfig: {

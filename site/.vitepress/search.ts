@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import MiniSearch from 'minisearch';
 import type { DefaultTheme, Plugin } from 'vitepress';
-import { hasMoved } from '../moved.ts';
 import { keywords } from './search-keywords.ts';
 import { pageOptions, sectionOptions } from './search-terms.ts';
 
@@ -23,9 +22,7 @@ export const searchByPage: Plugin = {
 
 /** Indexes the Markdown in `folder`, and writes the index there for page-index.ts. */
 export function writePageIndex(folder: string): void {
-  const files = globSync('**/*.md', { cwd: folder })
-    .filter((file) => !hasMoved(file))
-    .toSorted();
+  const files = globSync('**/*.md', { cwd: folder }).toSorted();
   const missing = Object.keys(keywords).filter((page) => !files.includes(`${page}.md`));
   if (missing.length > 0) throw new Error(`search-keywords.ts names pages that don't exist: ${missing.join(', ')}`);
 

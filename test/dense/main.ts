@@ -1,6 +1,6 @@
 // The dense test of the replicated volumes' protocol. See docs/internals/volumes.md.
 //
-//     npm run dense -- [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--once] [--mutant NAME] [--trace]
+//     npm run search -- dense [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--once] [--mutant NAME] [--trace]
 //
 // Each seed runs with every shape and theme, or `--once` with the next in turn.
 // With a mutant, the first failure ends the run.

@@ -1,4 +1,4 @@
-// `npm run fuzz:api -- [--seed N] [--requests N]`: hostile requests against a peer's process, 100,000 unless
+// `npm run search -- api [--seed N] [--requests N]`: hostile requests against a peer's process, 100,000 unless
 // told otherwise. Ends with 1 where something does not hold, and says which request; the seed brings it back.
 
 import { parseArgs } from 'node:util';

@@ -1,5 +1,5 @@
 // A short campaign of hostile requests against a peer's process, at every run of the tests; `npm run
-// fuzz:api` has the long one.
+// search -- api` has the long one.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -2,8 +2,8 @@
 // Job. Pods are processes of this machine, so `shoal` is put on their path.
 
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -18,21 +18,17 @@ const on = clusterTests(test, { peers: 3, runtime: 'process', shared: 'clients' 
 
 const source = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
-/** What the command line prints, with a path on which its `shoal` is. */
+/** What the command line prints, with this checkout and its Node in the place of the image's. */
 function campaign(dir: string): string {
   const flags = [
-    '--manifest', '--seeds', '1..4', '--completions', '2', '--parallelism', '2', '--peers', '3',
+    '--seeds', '1..4', '--shards', '2', '--parallelism', '2', '--peers', '3',
     '--minutes', '0.5', '--classes', 'crash', '--users', 'deployer-1,registrar-1', '--image', 'shoal.dev/host',
   ];
-  const { stdout, stderr } = spawnSync(process.execPath, [source('sim/main.ts'), 'campaign', ...flags]);
+  const { stdout, stderr } = spawnSync(process.execPath, [source('sim/main.ts'), 'job', ...flags]);
   assert.is(stderr.toString(), '');
-  const bin = join(dir, 'bin'), command = join(bin, 'shoal');
-  mkdirSync(bin, { recursive: true });
-  writeFileSync(command, `#!/bin/sh\nexec '${process.execPath}' '${source('runtime/cli/shoal.ts')}' "$@"\n`);
-  chmodSync(command, 0o755);
   const job = parse(stdout.toString()) as Job, { template } = job.spec;
   const containers = template.spec.containers.map((container) => ({
-    ...container, env: [...container.env ?? [], { name: 'PATH', value: `${bin}:/usr/bin:/bin` }],
+    ...container, workingDir: source(''), env: [...container.env ?? [], { name: 'PATH', value: `${dirname(process.execPath)}:/usr/bin:/bin` }],
   }));
   const spec = { ...job.spec, template: { ...template, spec: { ...template.spec, containers } } };
   return write(dir, 'campaign', { ...job, spec });

@@ -19,7 +19,7 @@ async function shoal(kubeconfig: string, ...args: string[]): Promise<string> {
 }
 
 async function grant({ dir, peer }: Cluster, file: string, ...args: string[]): Promise<string> {
-  await shoal(peer(1).kubeconfig, 'access', 'grant', ...args, '--output', join(dir, file));
+  await shoal(peer(1).kubeconfig, 'access', 'grant', ...args, '--out', join(dir, file));
   return join(dir, file);
 }
 
@@ -87,7 +87,7 @@ on('a slip grants nothing, and overwrites nothing', async ({ peer, dir }) => {
     [['grant', 'bob', '--role', 'editor', ...output], 'no ClusterRole "editor"'],
     [['grant', 'bob', '-n', 'nowhere', ...output], 'no namespace "nowhere"'],
     [['grant', 'Bob@example.com', ...output], 'lowercase letters'],
-    [['grant', 'bob', '--output', kubeconfig], 'exists'],
+    [['grant', 'bob', '--out', kubeconfig], 'exists'],
     [['revoke', 'bob'], 'bob was granted no access'],
   ] as const)
     assert.match((await shoalCommand('access', ...args, '--kubeconfig', kubeconfig)).stderr, message);

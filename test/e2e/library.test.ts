@@ -60,7 +60,7 @@ step(
       'rehearse',
       '--kubeconfig',
       kubeconfig,
-      '--workers',
+      '--jobs',
       '2',
       '--no-fixes',
       '-o',

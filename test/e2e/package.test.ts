@@ -91,7 +91,6 @@ online('an install from the tarball serves the example, and simulates', async ()
   assert.match(readFileSync(join(dir, 'release', 'SHA256SUMS'), 'utf8'), tarball);
   await install(project, join(dir, 'release', tarball));
   await assertServesHello(installed, project);
-  assert.match(await run(project, installed, 'sim', 'run', '--seed', '1', '--peers', '1', '--minutes', '0.5'), /\nPASS /);
   // Node takes no TypeScript from node_modules, so the bindings come from lib/ here.
   const scenario = { nodes: [{ count: 1 }], duration: '5s', expect: [{ prints: 'checked' }, { neverPrints: 'failed' }],
     images: [{ program: 'node_modules/shoal/lib/sim/programs/bindings/self-test.js' }],

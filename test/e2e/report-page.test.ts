@@ -1,4 +1,4 @@
-// The page that `sim report` writes, in a real browser (Debian's Chromium), opened from the disk with the
+// The page that `sim replay --page` writes, in a real browser (Debian's Chromium), opened from the disk with the
 // network off. Where there is no browser the tests are skipped, and say so; with SHOAL_BROWSER=required they
 // fail. With SHOAL_SCREENSHOTS=DIR the pictures that are taken stay there, to be looked at.
 
@@ -49,8 +49,8 @@ beforeAll(pages, async () => {
   assert.ok(found !== null, 'nothing comes about at once');
   violation = found as Violation;
   writeArtefact(artefact, { plan, canary: null, mutant: null, violation, hash });
-  const made = sim('report', artefact, '--out', file);
-  assert.is(made.status, 0, made.stderr);
+  const made = sim('replay', artefact, '--page', file);
+  assert.is(made.status, 1, made.stderr);
   assert.match(made.stdout, /the same trace as recorded, bit for bit/);
   browser = await chromium.launch({
     executablePath: browserPath as string, args: ['--disable-gpu', ...process.getuid?.() === 0 ? ['--no-sandbox'] : []],

@@ -39,7 +39,7 @@ test('a cluster warns, refuses small joiners, survives a smaller heap, fills up 
     assert.match(refusal, /too little memory for a member.*can hold 32 MiB; join as a worker/);
     const worker = await cluster.joinWorker();
     await until('its Node', async () => (await member.api.nodes()).length === 2, patienceMs);
-    const promotion = await shoalCommand('promote', worker.name, '--yes', '--kubeconfig', member.kubeconfig);
+    const promotion = await shoalCommand('role', worker.name, 'member', '--yes', '--kubeconfig', member.kubeconfig);
     assert.match(promotion.stderr, /stays a worker. It has too little memory/);
 
     useHeap(128);

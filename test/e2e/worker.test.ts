@@ -170,7 +170,7 @@ on('leaving revokes its certificate, even once its name is in use again', async 
 on('promoted, it is a member with the same processes', async () => {
   await runPod();
   const before = podProcesses(),
-    promoted = await shoal('promote', 'peer-2', '--yes');
+    promoted = await shoal('role', 'peer-2', 'member', '--yes');
   assert.match(promoted.stdout, 'peer-2 is a member', promoted.stderr);
   await until(
     'its API',

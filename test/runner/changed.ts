@@ -6,7 +6,7 @@ import { basename, dirname, join } from 'node:path';
 import { sourceGlob } from '../../tools/source-folders.ts';
 
 const command = 'runtime/cli/shoal.ts';
-const simulator = 'sim/main.ts';
+const simulator = 'sim/user-main.ts';
 const simulatorLauncher = 'runtime/cli/sim.ts';
 const simulatorCommand = /(?:shoal |['"`])(?:sim|lab|check|rehearse)['"` ]/;
 const isSource = (path) => /\.tsx?$/.test(path);

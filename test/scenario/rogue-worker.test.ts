@@ -220,7 +220,7 @@ test("neither a worker's token nor a member's makes a worker a member", () => {
     return effect.reason;
   }
   assert.match(join('worker.qrstuvwxyzabcdef'), 'that token admits only workers');
-  assert.match(join('simula.abcdefghijklmnop'), '`shoal promote peer-4` makes it a member');
+  assert.match(join('simula.abcdefghijklmnop'), '`shoal role peer-4 member` makes it a member');
   assert.ok(get(scene.state(), '_shoal/workers//peer-4'));
 });
 

@@ -1,5 +1,4 @@
-// `npm run search -- NAME …` and `npm run differential -- NAME …`: starts the program of that name. The scripts at the
-// end of package.json, such as `week` and `differential:node`, are older names for these.
+// `npm run search -- NAME …` and `npm run differential -- NAME …`: starts the program of that name.
 
 import { programOf, programs } from './programs.ts';
 

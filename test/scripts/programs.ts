@@ -29,7 +29,5 @@ export const programs = {
 /** The arguments for Node, or null if `args` name no program. */
 export function programOf(script, args) {
   const [name, ...rest] = args;
-  if (Object.hasOwn(programs[script], name)) return [...programs[script][name], ...rest];
-  // Two kubeconfigs without a name compare the API.
-  return script === 'differential' && args.length >= 2 ? [...programs.differential.api, ...args] : null;
+  return Object.hasOwn(programs[script], name) ? [...programs[script][name], ...rest] : null;
 }

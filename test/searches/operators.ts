@@ -30,7 +30,7 @@ writeFileSync(join(folder, 'scenario.json'), JSON.stringify(scenario));
 
 function expect(kind: string, version: string, wantedStatus: number, wanted: RegExp): void {
   const operator = ['python3', '-B', join(import.meta.dirname, 'operators/kinds.py'), kind, version];
-  const args = [join(root, 'sim/main.ts'), 'test', 'scenario.json', '--', ...operator];
+  const args = [join(root, 'sim/main.ts'), 'operator', 'scenario.json', '--', ...operator];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
   const isRight = status === wantedStatus && wanted.test(stdout);
   console.log(

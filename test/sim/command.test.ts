@@ -33,13 +33,13 @@ for (const [args, pattern] of [
   ['run --frob', /unknown option '--frob'/],
   ['swarm', /required option '--seeds <a..b>' not specified/],
   ['swarm --seeds 5..1', /a range, such as/],
-  ['swarm --seeds 1..10 --parts 3', /--parts 3 needs --part, or JOB_COMPLETION_INDEX/],
+  ['swarm --seeds 1..10 --shards 3', /--shards 3 needs --shard, or JOB_COMPLETION_INDEX/],
   ['swarm --seeds 1..2 --quieter why', /--quieter needs --record/],
   ['swarm --seeds 1..2 --record /nowhere.json --quieter=', /Give a reason/],
   ['replay', /missing required argument 'file'/],
   ['replay package.json', /^sim: package.json has version "\d/],
   ['shrink /nowhere.json', /can't be read/],
-  ['check --seeds 1..2 --share 200%', /It must be a fraction/],
+  ['determinism --seeds 1..2 --share 200%', /It must be a fraction/],
   ['lab /nowhere.yaml', /^shoal lab: /],
   ['lab verify', /^shoal lab: missing required argument/],
   ['run --mutant nobody', /^sim: there is no mutant "nobody"/],
@@ -61,13 +61,13 @@ test('a large cluster rests for as long as it is told, also longer than a phase 
 });
 
 test('help names every command, and each has its own', () => {
-  const { status, out } = sim('--help-all');
+  const { status, out } = sim('--help');
   assert.is(status, 0);
   for (const name of ['run', 'swarm', 'replay', 'shrink', 'determinism', 'operator', 'job']) {
     assert.match(out, new RegExp(`^  ${name}[ |].*\\S`, 'm'));
     const own = sim(`${name} --help`);
     assert.is(own.status, 0);
-    assert.match(own.out, new RegExp(`^Usage: shoal sim ${name}[ |]`));
+    assert.match(own.out, new RegExp(`^Usage: npm run sim -- ${name}[ |]`));
   }
   assert.not.match(out, /^  worker/m);
 });
@@ -131,7 +131,7 @@ test('what passes can\'t be shrunk; what is edited is another trace', () => {
 
 test('a swarm is exit code 1 if a seed fails, and writes an artefact of each that does', () => {
   const failures = join(folder, 'failures');
-  const { status, out } = sim(`swarm --seeds 3..5 --workers 2 --keep-going ${flags} `
+  const { status, out } = sim(`swarm --seeds 3..5 --jobs 2 --keep-going ${flags} `
     + `--canary acknowledge-early --save-failures ${failures}`);
   assert.is(status, 1, out);
   assert.match(out, /\ncommitted-is-durable: 3, seeds 3 4 5\n3 seeds, 3 failed/);
@@ -139,7 +139,7 @@ test('a swarm is exit code 1 if a seed fails, and writes an artefact of each tha
   const saved = readArtefact(join(failures, 'seed-4.json'));
   assert.is(saved.plan.seed, 4);
   assert.is(sim(`run --plan ${join(failures, 'seed-4.json')}`).out.trim().split(' ').at(-1), saved.hash);
-  const passing = sim(`--seeds 7..8 --workers 2 ${flags}`);
+  const passing = sim(`--seeds 7..8 --jobs 2 ${flags}`);
   assert.is(passing.status, 0, passing.out);
   assert.match(passing.out, /2 seeds, 0 failed/);
 });
@@ -167,17 +167,18 @@ test('a plan says it all: flags that would draw another are refused beside it', 
 });
 
 test('a check runs seeds in fresh processes and finds them the same', () => {
-  const { status, out } = sim(`check --seeds 1..4 --share 50% --workers 2 ${flags}`);
+  const { status, out } = sim(`determinism --seeds 1..4 --share 50% --jobs 2 ${flags}`);
   assert.is(status, 0, out);
   assert.match(out, /seeds run twice, 0 differ, \d{4,} events the same/);
 });
 
 test('`shoal sim` passes flags, output and exit codes through', () => {
   const shoal = (args: string): ReturnType<typeof sim> => sim(`sim ${args}`, 'runtime/cli/shoal.ts');
-  assert.equal(shoal('--help'), sim('--help'));
-  assert.equal(shoal('--seed 7 --peers x'), sim('--seed 7 --peers x'));
-  assert.is(shoal(`run --seed 2 ${flags} --canary acknowledge-early`).status, 1);
-  assert.is(shoal('campaign --manifest').out, sim('campaign').out);
+  assert.equal(shoal('schema'), sim('schema'));
+  assert.equal(shoal('run any.yaml --seed x'), sim('run any.yaml --seed x'));
+  const failure = join(folder, 'for-shoal-sim.json');
+  sim(`run --seed 2 ${flags} --canary acknowledge-early --save ${failure}`);
+  assert.is(shoal(`replay ${failure}`).status, 1);
 });
 
 test.run();

@@ -49,7 +49,7 @@ test("a search names a finding's cause, and the saved file replays and has a pag
   assert.equal(recorded, { release: thisRelease.version, node: process.version, violation: 'no pod prints "LOST"' });
   const replayed = sim('replay', 'findings/1.yaml');
   assert.equal([replayed.status, /^Cause, in forgets/m.test(replayed.stdout)], [1, true], replayed.stderr);
-  assert.is(sim('report', 'findings/1.yaml', '--out=one.html').status, 0);
+  assert.is(sim('replay', 'findings/1.yaml', '--page=one.html').status, 1);
   assert.match(read('one.html'), 'id="cause"');
 });
 

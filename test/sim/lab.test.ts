@@ -412,7 +412,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
     readdirSync(folder)
       .filter((name) => name !== 'runs')
       .map((name) => [name, readFileSync(join(folder, name), 'utf8')]);
-  assert.match(lab([file, '--out', out, '--workers=2']).stdout, 'Winner: own.');
+  assert.match(lab([file, '--out', out, '--jobs=2']).stdout, 'Winner: own.');
   const whole = files(out),
     { runs } = loadExperiment(file);
   assert.is(whole.length, 12);

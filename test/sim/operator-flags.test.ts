@@ -1,4 +1,4 @@
-// What the flags of `sim test` pass to its search, which is replaced by one that prints it.
+// What the flags of `sim operator` pass to its search, which is replaced by one that prints it.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ const hook = `(await import('node:module')).registerHooks({
 });`;
 
 function simTest(...flags) {
-  const args = ['sim/main.ts', 'test', 'examples/operator/scenario.yaml', '--out', folder, ...flags, '--', 'true'];
+  const args = ['sim/main.ts', 'operator', 'examples/operator/scenario.yaml', '--out', folder, ...flags, '--', 'true'];
   const preload = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
   const { stdout, stderr } = spawnSync(process.execPath, [preload, ...args], { encoding: 'utf8' });
   return stdout + stderr;

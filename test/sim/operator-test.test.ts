@@ -1,4 +1,4 @@
-// `sim test` as a user runs it: on the example operator, and on programs that misbehave.
+// `sim operator` as a user runs it: on the example operator, and on programs that misbehave.
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ test.after(() => rmSync(folder, { recursive: true, force: true }));
 
 const command = (...args) => [
   'sim/main.ts',
-  'test',
+  'operator',
   'examples/operator/scenario.yaml',
   '--out',
   folder,

@@ -1,4 +1,4 @@
-// `sim serve` as a user runs it, and the views of a served cluster that `sim test` gives an operator.
+// `sim serve` as a user runs it, and the views of a served cluster that `sim operator` gives an operator.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

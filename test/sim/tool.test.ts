@@ -268,23 +268,23 @@ test('the parts of a campaign hold every seed once', () => {
   for (const [to, parts] of [[100, 7], [3, 5], [1_000_000, 999]] as const) {
     let next = 1;
     for (let part = 0; part < parts; part += 1) {
-      const [from, until] = partOf({ seeds: [1, to], parts }, String(part));
+      const [from, until] = partOf({ seeds: [1, to], shards: parts }, String(part));
       assert.is(from, next);
       next = until + 1;
     }
     assert.is(next, to + 1);
   }
-  assert.equal(partOf({ seeds: [5, 9] }, '3'), [5, 9], 'without --parts, the variable means nothing');
-  assert.equal(partOf({ seeds: [1, 10], parts: 2, part: 1 }, undefined), [6, 10]);
-  assert.match(refusal(() => partOf({ seeds: [1, 10], parts: 2 }, undefined)), /needs --part.*not set/);
-  assert.match(refusal(() => partOf({ seeds: [1, 10], parts: 2 }, '2')), /from 0 to 1; it is 2/);
-  assert.match(refusal(() => partOf({ seeds: [1, 10], part: 1 }, '2')), /--part needs --parts/);
+  assert.equal(partOf({ seeds: [5, 9] }, '3'), [5, 9], 'without --shards, the variable means nothing');
+  assert.equal(partOf({ seeds: [1, 10], shards: 2, shard: 1 }, undefined), [6, 10]);
+  assert.match(refusal(() => partOf({ seeds: [1, 10], shards: 2 }, undefined)), /needs --shard.*not set/);
+  assert.match(refusal(() => partOf({ seeds: [1, 10], shards: 2 }, '2')), /from 0 to 1; it is 2/);
+  assert.match(refusal(() => partOf({ seeds: [1, 10], shard: 1 }, '2')), /--shard needs --shards/);
 });
 
 test('a campaign is an Indexed Job whose pods take their part by their index', () => {
   const { kind, metadata, spec } = parse(manifestText({
-    seeds: [1, 500], completions: 25, parallelism: 40, image: 'registry.example/shoal:1', name: 'night',
-    workers: 2, peers: 3, minutes: 5, classes: ['crash', 'pause'],
+    seeds: [1, 500], shards: 25, parallelism: 40, image: 'registry.example/shoal:1', name: 'night',
+    jobs: 2, peers: 3, minutes: 5, classes: ['crash', 'pause'],
   })) as { kind: string; metadata: { name: string }; spec: Record<string, unknown> };
   assert.is(kind, 'Job');
   assert.is(metadata.name, 'night');
@@ -298,7 +298,7 @@ test('a campaign is an Indexed Job whose pods take their part by their index', (
   assert.is(container?.image, 'registry.example/shoal:1');
   assert.is(container?.env[0]?.name, 'JOB_COMPLETION_INDEX');
   assert.is(container?.command.join(' '),
-    'shoal sim swarm --seeds 1..500 --parts 25 --workers 2 --keep-going --marks '
+    'node sim/main.ts swarm --seeds 1..500 --shards 25 --jobs 2 --keep-going --marks '
     + '--peers 3 --minutes 5 --classes crash,pause');
 });
 

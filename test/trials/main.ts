@@ -8,9 +8,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { programOf } from '../scripts/programs.ts';
 import { coreTrials } from './runner/core.ts';
-import { formerTrials, mergedTrials } from './runner/former.ts';
 import { listing, stalestFirst } from './runner/listing.ts';
 import { missingFor, openingComment } from './runner/needs.ts';
 import { cleanCommit, comingVersion, lastPasses, recordPass } from './runner/passes.ts';
@@ -22,19 +20,12 @@ const names = readdirSync(import.meta.dirname)
   .filter((file) => file.endsWith('.ts') && file !== 'main.ts')
   .map((file) => file.slice(0, -3))
   .sort();
-const [wanted, ...rest] = currentArguments(process.argv.slice(2));
+const [wanted, ...rest] = process.argv.slice(2);
 const isSeries = [undefined, 'core', '--oldest'].includes(wanted);
 /** A series passes no arguments on. */
 const args = isSeries ? [] : rest;
 
 const summary = (name) => openingComment(pathOf(name)).split(/(?<=\.) /)[0];
-
-function currentArguments(typed) {
-  if (!Object.hasOwn(mergedTrials, typed[0])) return typed;
-  const current = mergedTrials[typed[0]](typed.slice(1));
-  console.error(`The trial ${typed[0]} is now \`npm run trial -- ${current.join(' ')}\`.`);
-  return current;
-}
 
 function start(name) {
   const missing = missingFor(pathOf(name));
@@ -76,12 +67,6 @@ function runOldest() {
   else refuse(`--minutes takes a number, not "${values.minutes}"`);
 }
 
-function runFormer([script, name]) {
-  console.error(`The trial ${wanted} is now \`npm run ${script} -- ${name}\`.`);
-  const program = script === 'bench' ? ['bench/hosts/main.ts', name, ...args] : programOf(script, [name, ...args]);
-  process.execve(process.execPath, [process.execPath, ...program], process.env);
-}
-
 function refuse(message) {
   console.error(message);
   process.exitCode = 2;
@@ -93,7 +78,6 @@ if (wanted === '--list') {
 } else if (wanted === undefined) runAll(names);
 else if (wanted === '--oldest') runOldest();
 else if (names.includes(wanted)) runAll([wanted]);
-else if (Object.hasOwn(formerTrials, wanted)) runFormer(formerTrials[wanted]);
 else if (wanted !== 'core') refuse(`no trial is named "${wanted}"; there are: core, ${names.join(', ')}`);
 else if (rest.length > 0) refuse('`core` takes no arguments; name one trial to give it some');
 else runAll(coreTrials);

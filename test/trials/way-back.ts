@@ -75,7 +75,7 @@ await runTrial({ cluster }, async () => {
   write({ key: 'a throwaway passphrase' });
   writeProject('1', saving('saved'));
   await host.kubectl('create', 'namespace', 'shop');
-  await owner('access grant ada --namespace shop --output ada');
+  await owner('access grant ada --namespace shop --out ada');
   await ada('deploy --yes');
   writeProject('2', 'true', { 'x-shoal': { restore_point: 'required' } });
   assert.match(await ada('deploy --yes', 1), 'requires a restore point');

@@ -11,7 +11,7 @@ export async function loadParsers(): Promise<{ shoal: Command; sim: Command }> {
   };
   process.argv.length = 2;
   await import('../../runtime/cli/program.ts');
-  await import('../../sim/main.ts');
+  await import('../../sim/user-main.ts');
   const [shoal, sim] = parsers as [Command, Command];
   return { shoal, sim };
 }

@@ -274,7 +274,7 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
       const reason = `a cluster has at most ${limits.membersMax} members; join as a worker, with a token from \`shoal token create --worker\``;
       return openDoor({ type: 'refuse', peer, retry: false, reason });
     }
-    // A member may always return, and `shoal promote` has judged a worker already.
+    // A member may always return, and `shoal role NAME member` has judged a worker already.
     const isNew = !members.some(({ id }) => id === peer) && workerNamed(core.state, name) === null;
     const tooSmall = isNew ? tooSmallToJoin(core.state, budgetInNonce(nonce)) : null;
     if (tooSmall !== null) {

@@ -35,7 +35,7 @@ export function workerObstacle(state: State, peer: PeerId, name: string, tokenId
     return `the node name "${name}" is taken by a worker; choose one with --name, or remove that worker first: shoal leave ${name}`;
   }
   if (own !== null && own.promotion === undefined)
-    return `this peer is the worker ${own.metadata.name}; \`shoal promote ${own.metadata.name}\` makes it a member`;
+    return `this peer is the worker ${own.metadata.name}; \`shoal role ${own.metadata.name} member\` makes it a member`;
   if (own !== null && own !== namesake) return `this worker was promoted as ${own.metadata.name}`;
   return secretOf(state, tokenId) === null && own?.promotion?.id !== tokenId ? 'unknown or expired token' : null;
 }

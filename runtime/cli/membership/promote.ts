@@ -1,4 +1,4 @@
-// `shoal role NAME member`, or `shoal promote NAME`: makes a worker a member, and waits until it is one.
+// `shoal role NAME member`: makes a worker a member, and waits until it is one.
 
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';

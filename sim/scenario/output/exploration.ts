@@ -44,7 +44,7 @@ export function explorationSummary(exploration: Exploration, files: readonly str
       html`<code>${files[i] ?? ''}</code>${failures.map(({ message }) => html`<pre>${message}</pre>`)}`,
   );
   return html`${listSection('Findings', items)}
-    ${items.length > 1 ? html`<p>The rest of this page is about the first that has a run. <code>shoal sim report FILE</code> writes the page of another.</p>` : ''}
+    ${items.length > 1 ? html`<p>The rest of this page is about the first that has a run. <code>shoal sim replay FILE --page PAGE.html</code> writes the page of another.</p>` : ''}
     <h2>The search</h2><pre>${closingLines(exploration).join('\n')}</pre>`;
 }
 

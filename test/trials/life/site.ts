@@ -91,7 +91,7 @@ export async function openSite(names: readonly string[], unsyncedMs: number, giv
 
     async grant() {
       await site.ask('rm -f ../ada');
-      await site.type('shoal access grant ada --namespace guestbook --output ../ada');
+      await site.type('shoal access grant ada --namespace guestbook --out ../ada');
     },
 
     /** The first day, on one machine. */

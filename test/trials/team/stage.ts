@@ -80,7 +80,7 @@ export async function openTeam() {
     site: wordpress(stage.curl),
     page: (path, host = domain) => stage.curl([`https://${host}${path}`]),
     objects: async (words) => JSON.parse(await ask(`kubectl get ${words} -o json`)).items,
-    grant: (name, flags) => type(`shoal access grant ${name} ${flags} --output ~/${name}.kubeconfig`),
+    grant: (name, flags) => type(`shoal access grant ${name} ${flags} --out ~/${name}.kubeconfig`),
     commit: (version, edit = 'true') =>
       ask(
         `cd project; ${edit}; echo ${version} >version.txt; git add .; git commit -qm 'Version ${version}'; git -C ../clone pull -q`,

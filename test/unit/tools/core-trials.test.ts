@@ -5,9 +5,7 @@ import { existsSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { realCheckFiles } from '../../runner/promises.ts';
-import { programOf } from '../../scripts/programs.ts';
 import { coreTrials } from '../../trials/runner/core.ts';
-import { formerTrials, mergedTrials } from '../../trials/runner/former.ts';
 import { listing, stalestFirst } from '../../trials/runner/listing.ts';
 import { chooseParts } from '../../trials/runner/parts.ts';
 import { runTrial } from '../../trials/runner/trial.ts';
@@ -49,30 +47,17 @@ test('--oldest begins with the trials that have never passed, and leaves out the
   assert.is(trial('--oldest', '--minutes', 'soon').status, 2);
 });
 
+test('a name chooses a part of a trial, and the parts below it', () => {
+  const parts = ['nat', 'auto/nat', 'auto/host-route'];
+  assert.equal(chooseParts(parts, ['auto']), ['auto/nat', 'auto/host-route']);
+  assert.equal(chooseParts(parts, ['auto/nat']), ['auto/nat']);
+  assert.throws(() => chooseParts(parts, ['aut']), /no part is named aut; there are: nat, /);
+});
+
 test('the list begins with the core trials', () => {
   const { status, stdout } = trial('--list');
   assert.match(stdout, /^Core trials, which a release needs:\n[* ] three-commands \(/);
   assert.is(status, 0);
-});
-
-test('a trial that has become a benchmark or a search still starts under its old name', () => {
-  const fileOf = ([script, name]) => (script === 'bench' ? `bench/hosts/${name}.ts` : programOf(script, [name]).at(-1));
-  const missing = Object.values(formerTrials).filter((target) => !existsSync(fileOf(target)));
-  assert.equal(missing, []);
-  const { status, stderr } = trial('operators', '1', 'no-such-kind');
-  assert.match(stderr, 'The trial operators is now `npm run search -- operators`.');
-  assert.match(stderr, 'there is no kind "no-such-kind"');
-  assert.is(status, 1);
-});
-
-test('a trial that has become a part of another leads to that part', () => {
-  const missing = Object.values(mergedTrials).filter((current) => !existsSync(`test/trials/${current([])[0]}.ts`));
-  assert.equal(missing, []);
-  const parts = ['nat', 'auto/nat', 'auto/host-route'];
-  const chosenBy = (...networks) => chooseParts(parts, mergedTrials['odd-networks'](networks).slice(1));
-  assert.equal([chosenBy(), chosenBy('nat')], [['auto/nat', 'auto/host-route'], ['auto/nat']]);
-  assert.match(trial('odd-networks', 'none').stderr, 'is now `npm run trial -- any-network auto/none`.');
-  assert.throws(() => chooseParts(parts, ['aut']), /no part is named aut; there are: nat, /);
 });
 
 test('a failed trial is explained, reported and closed, and a failed step of that hides nothing', async () => {

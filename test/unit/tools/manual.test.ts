@@ -1,4 +1,4 @@
-// The manual's links lead somewhere, every page is listed, old addresses work, and the product names only pages that exist.
+// The manual's links lead somewhere, every page is listed, and the product names only pages that exist.
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,11 +10,6 @@ import { tierOf } from '../../runner/tiers.ts';
 
 const pages = globSync('docs/**/*.md');
 const read = (path) => readFileSync(path, 'utf8');
-
-const moves = [...read('site/moved.txt').matchAll(/^([^#\s]\S*) (\S+)$/gm)].map(([, from, to]) => ({
-  from: `docs/${from}`,
-  to: `docs/${to}`,
-}));
 
 const linksOf = (page) =>
   [...read(page).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].map(([, path, anchor]) => ({
@@ -57,9 +52,9 @@ test('each listed promise is in the README, and `npm test` runs its tests', () =
   assert.equal([...unsaid, ...unrun], []);
 });
 
-test('the list of all pages names every page that has not moved', () => {
+test('the list of all pages names every page', () => {
   const listed = linksOf('docs/contents.md').map(({ target }) => target);
-  const known = new Set(['docs/contents.md', ...listed, ...moves.map(({ from }) => from)]);
+  const known = new Set(['docs/contents.md', ...listed]);
   assert.equal(
     pages.filter((page) => !known.has(page)),
     [],
@@ -70,28 +65,6 @@ test('the first page stays a short guide', () => {
   const linked = new Set(linksOf('docs/README.md').map(({ target }) => target));
   linked.delete('docs/README.md');
   assert.ok(linked.size <= 30, `it links to ${linked.size} pages; list the others in docs/contents.md`);
-});
-
-test('an old address still has its page, and leads to a heading that exists', () => {
-  const exists = (address) => {
-    const [page, anchor] = address.split('#');
-    return existsSync(page) && (anchor === undefined || anchorsOf(page).includes(anchor));
-  };
-  assert.ok(moves.length > 0);
-  assert.equal(
-    moves.filter(({ from, to }) => !exists(from.split('#')[0]) || !exists(to)),
-    [],
-  );
-});
-
-test('no page links to an old address', () => {
-  const old = new Set(moves.map(({ from }) => from));
-  const outdated = [...pages, ...globSync('*.md')].flatMap((page) =>
-    linksOf(page)
-      .filter(({ target, anchor }) => old.has(target) || old.has(`${target}#${anchor}`))
-      .map(({ target }) => `${page} links to ${target}; see site/moved.txt`),
-  );
-  assert.equal(outdated, []);
 });
 
 test('messages, comments and examples name pages that exist', () => {

@@ -11,7 +11,7 @@ export const workerKey = (name: string): ObjectKey => objectKey(workerRecords, '
 
 export interface WorkerRecord extends KubeObject {
   readonly peer: PeerId;
-  /** Set by `shoal promote`: a token with which this peer, and no other, may join as a member. */
+  /** Set by `shoal role NAME member`: a token with which this peer, and no other, may join as a member. */
   readonly promotion?: { readonly id: string; readonly secret: string };
 }
 

@@ -35,7 +35,6 @@ test('a wrong call ends with 2, and one line says why', async () => {
     ['backup verify --key-file key --repository=', /--repository URL.*`shoal backup schedule` shows/],
     ['reboot you@a --run update --run upgrade', /Give it once, and join the commands with &&/],
     ['role w member --move-claims', /are for the roles witness and server/],
-    ['access grant ada --out a -o b', /cannot be used with option '--out/],
     ['rollback', /Did you mean shoal deploy --rollback\?/],
     ['logs', /^shoal: unknown command 'logs' \(Did you mean shoal compose logs\?\)/],
     ['strat', /^shoal: unknown command 'strat' \(Did you mean start\?\) \(shoal --help/],

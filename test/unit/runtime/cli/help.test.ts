@@ -1,9 +1,8 @@
 // `shoal --help` is arranged by task.
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readHelpRequest } from '../../../../sim/cli/help.ts';
 
 const shoal = (...args) => execFileSync(process.execPath, ['runtime/cli/shoal.ts', ...args], { encoding: 'utf8' });
 const help = (...command) => shoal(...command, '--help');
@@ -33,27 +32,30 @@ test('the help of `restore` names all five ways of bringing data back', () => {
   assert.match(advice, /shoal add .* --restore/);
 });
 
-test("`help sim run` shows the simulator's help, and only --help-all the flags that test Shoal itself", () => {
+const rigHelp = (...command) =>
+  execFileSync(process.execPath, ['sim/main.ts', ...command, '--help'], { encoding: 'utf8' });
+
+test("`help sim run` shows the simulator's help, and only `npm run sim` has the flags that test Shoal itself", () => {
   const text = shoal('help', 'sim', 'run');
   assert.ok(under(text, 'Options:').includes('--seeds'));
   assert.not.match(text, '--users');
-  assert.match(text, '--help-all');
-  const all = shoal('sim', 'run', '--help-all');
-  assert.ok(under(all, 'Options that test Shoal itself:').includes('--users'));
-  assert.not.match(all, 'blunderer');
+  assert.ok(under(rigHelp('run'), 'Options that test Shoal itself:').includes('--users'));
 });
 
-test("the simulator's help begins with `explore`, and only --help-all lists the commands that test Shoal itself", () => {
-  const text = help('sim');
+test('`shoal sim` alone prints its help, and only `npm run sim` has the commands that test Shoal itself', () => {
+  const text = shoal('sim');
   assert.equal(under(text, 'Commands:').slice(0, 2), ['explore', 'run']);
   assert.not.match(text, 'swarm');
-  const rig = under(shoal('sim', '--help-all'), 'Commands that test Shoal itself:');
+  const rig = under(rigHelp(), 'Commands that test Shoal itself:');
   assert.equal(rig, ['swarm', 'determinism', 'job', 'collect', 'mutants', 'scale']);
-});
-
-test("--help-all after `--` is left to the user's program", () => {
-  const argv = ['operator', 'scenario.yaml', '--', './operator', '--help-all'];
-  assert.equal(readHelpRequest(argv), { argv, showsAll: false });
+  for (const [command, message] of [
+    ['swarm', 'there is no command "swarm"'],
+    ['run', "missing required argument 'scenario'"],
+  ]) {
+    const { status, stderr } = spawnSync(process.execPath, ['runtime/cli/shoal.ts', 'sim', command]);
+    assert.match(String(stderr), message);
+    assert.is(status, 2);
+  }
 });
 
 test.run();
