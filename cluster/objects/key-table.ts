@@ -80,8 +80,8 @@ export const keyTable = {
     help: "The port of a member's API.",
   },
   'backup': {
-    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
-    help: 'Whether [backups](../operating/backup.md) include it.',
+    is: 'annotation', on: ['PersistentVolumeClaim', 'workload'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    help: 'Whether [backups](../operating/backup.md) include the claim. On a workload, "false" accepts that they leave out its folders on a node.',
   },
   'behind-nat': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,

@@ -18,6 +18,7 @@ import type {
   KeptPeriods,
   UnsavedClaim,
 } from '../objects/records/backups/backup-record.ts';
+import type { WorkloadName } from '../objects/kinds/applications.ts';
 import type { DrillStatus } from './drills.ts';
 
 export const backupPath = '/shoal/v1/backup';
@@ -31,6 +32,8 @@ export interface BackupPlan {
   /** These two are absent before release 0.5.0. */
   readonly cluster?: ClusterIdentity;
   readonly claims?: readonly PlannedClaim[];
+  /** Absent before release 0.12.0. */
+  readonly folders?: readonly UnsavedFolders[];
   /** The cluster accepts a `JointRequest`. */
   readonly takesJointly?: boolean;
 }
@@ -39,6 +42,11 @@ export interface PlannedClaim extends UnsavedClaim {
   readonly volume: string;
   /** `excluded`: left out on purpose. `skipped`: it has data that can't be saved. */
   readonly fate: 'saved' | 'excluded' | 'skipped';
+}
+
+/** The folders of its node that a workload may write. No backup has them. */
+export interface UnsavedFolders extends WorkloadName {
+  readonly paths: readonly string[];
 }
 
 export interface PlannedImage {
@@ -55,6 +63,8 @@ export interface ScheduleChange extends Partial<Omit<BackupSchedule, keyof Backu
   readonly now?: boolean;
   /** Ends the pause that follows a restore. */
   readonly resume?: boolean;
+  /** Accepts that there is no schedule. The other fields are then ignored. */
+  readonly none?: boolean;
   readonly dryRun?: boolean;
 }
 

@@ -310,6 +310,14 @@ export const problemKinds = {
     fix: 'Change the addresses in the ConfigMap `kube-system/shoal-network`, or bring back a node on their LAN.',
     page: 'guides/floating-ips.md',
   },
+  FolderNotBackedUp: {
+    severity: 'warning',
+    headline: 'A folder of % is not backed up',
+    rest: null,
+    meaning: 'A workload writes to a folder of its node, which backups leave out.',
+    fix: 'Move the files into a volume, or accept it by annotating the workload with `shoal.dev/backup=false`.',
+    page: 'operating/backup.md#volumes',
+  },
   GrantNotConfined: {
     severity: 'warning',
     headline: 'A grant reaches beyond its namespace',
@@ -417,6 +425,14 @@ export const problemKinds = {
     meaning: 'A pod of a closed namespace runs on a node without a pod network, where other projects can reach it.',
     fix: 'Run `shoal doctor` on that node, or move the pod.',
     page: 'guides/networking.md#closed-namespaces',
+  },
+  NoBackupSchedule: {
+    severity: 'advice',
+    headline: 'Nothing backs up the data',
+    rest: null,
+    meaning: 'Claims or folders of nodes hold data, and there is no backup schedule.',
+    fix: 'Set one with `shoal backup schedule`, or accept the risk with `shoal backup schedule --none`.',
+    page: 'operating/backup.md',
   },
   NodeDeleted: {
     severity: 'fault',

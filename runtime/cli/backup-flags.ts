@@ -38,17 +38,16 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
       '--no-volumes',
       'leave out the contents of claims, and pushed images',
     );
-  const backup = program
-    .command('backup')
-    .description("save the cluster's state, and optionally the contents of claims");
+  const backup = program.command('backup').description("save the cluster's state and the contents of claims");
   clientFlags(
     withPassword(
       withFile(backup.command('save', { isDefault: true }))
         .description('write an encrypted backup (the default)')
-        .option('--volumes', 'include local and replicated claims, through restic on their nodes')
+        .option('--volumes', 'include claims and pushed images, through restic on their nodes (the default)')
+        .option('--no-volumes', "save only the cluster's objects, without any data")
         .option(
           '--repository <url>',
-          'the restic repository: a URL, or a path that the nodes share; implies --volumes (default: $RESTIC_REPOSITORY)',
+          "the restic repository: a URL, or a path that the nodes share (default: $RESTIC_REPOSITORY, or the schedule's)",
         )
         .option(
           '--claim <namespace/name>',
@@ -82,6 +81,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     .option('--now', 'take a backup now, and wait for it')
     .option('--resume', 'take backups again after a restore, which pauses the schedule')
     .option('--off', 'end the schedule')
+    .option('--none', 'accept that there is no schedule, so that data without backups is not a problem')
     .action(async (flags: ScheduleFlags) => (await import('./backup/backup-schedule.ts')).schedule(flags));
   clientFlags(backup.command('drill'))
     .description("prove the schedule's newest backup by restoring it into scratch space, and wait for the result")

@@ -402,7 +402,7 @@ test('shrinking lowers the minimum of copies only with consent, and growing rest
   scene.writes();
   assert.equal([scene.inSync(), seen.databases.size, seen.webGaps], [['peer-1'], 2, 0]);
   const reasons = async () => (await statusOf(site)).problems.map(({ reason }) => reason);
-  assert.equal(await reasons(), ['TooFewMembers']);
+  assert.equal(await reasons(), ['TooFewMembers', 'NoBackupSchedule']);
 
   assert.equal(await restoreMinimums(site, 1), []);
   await runSteps(await restoreMinimums(site, 2), dialogue);

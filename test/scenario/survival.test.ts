@@ -15,7 +15,10 @@ import { operatorDatabase } from './operator-database.ts';
 import { contentsOf } from '../../cluster/state/state.ts';
 
 const statusOf = (scene) => scene.call(1, 'GET', '/shoal/v1/status').object;
-const alarms = (scene) => statusOf(scene).problems.map(({ reason, subject }) => `${reason} ${subject}`);
+const alarms = (scene) =>
+  statusOf(scene).problems.flatMap(({ reason, subject }) =>
+    reason === 'NoBackupSchedule' ? [] : `${reason} ${subject}`,
+  );
 const dependingOn = (scene, node) =>
   scene.call(1, 'GET', `/shoal/v1/dependencies/${node}`).object.items.map(({ kind, subject }) => `${kind} ${subject}`);
 const leave = (scene, name, consent) => scene.call(1, 'POST', '/shoal/v1/leave', { name, ...consent });

@@ -164,6 +164,7 @@ const networks: Readonly<Record<string, Network>> = {
         await Promise.all(tests);
       });
       await step('a replicated volume with a copy at each site', async () => {
+        await shoal(peer(1), 'backup', 'schedule', '--none');
         const [claim, pod] = replicatedObjects(busybox);
         await peer(1).apply(claim, {
           ...pod,

@@ -56,8 +56,8 @@ if (!isLinuxRoot() || postgresBin === undefined || !hasProgram('go')) {
 
 /** Longer than a container's back-off, and than the disk pressure that follows a full disk. */
 const patienceMs = 420_000;
-/** The first is about the local claim, and the others remember earlier rounds. */
-const lastingProblems = ['SinglePointOfFailure', 'Flapping', 'RepeatedlyFenced', 'LeftoverCopy'];
+/** The first two are about the claims, and the others remember earlier rounds. */
+const lastingProblems = ['SinglePointOfFailure', 'NoBackupSchedule', 'Flapping', 'RepeatedlyFenced', 'LeftoverCopy'];
 /** By storage class. */
 const nodePorts = { copied: 30001, local: 30002 };
 

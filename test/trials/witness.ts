@@ -109,6 +109,7 @@ await runTrial(trial, async () => {
   if (positionals.includes('reboot'))
     await survive('reboot of a and b', () => stage.type('shoal reboot you@a you@b --yes'));
   await stage.settledHosts();
+  await stage.type('shoal backup schedule --none');
   await stage.type('shoal status; shoal volume; kubectl get nodes,pods -A -o wide');
   assert.equal(JSON.parse(await stage.ask('shoal status -o json')).problems, []);
   say(`The witness's peer: ${await witness.run('grep VmHWM /proc/$(cat /run/shoal.pid)/status')}`);

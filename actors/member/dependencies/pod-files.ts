@@ -2,14 +2,14 @@
 
 import { at } from '../../../cluster/objects/fields.ts';
 import {
-  isOnEveryNode,
   localDataAnnotation,
   localDataOf,
   runsDurableDatabase,
+  writtenFolders,
 } from '../../../cluster/objects/kinds/pod-data.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import type { KubeObject, Pod, PodSpec, PodTemplateSpec } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Pod, PodTemplateSpec } from '../../../cluster/objects/types.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { subjectOf, workloadOf } from '../../../cluster/state/applications/applications.ts';
 import type { WorkloadName } from '../../../cluster/objects/kinds/applications.ts';
@@ -32,7 +32,7 @@ export function podFileDependencies(state: State, node?: string): Dependency[] {
 function ofPod(state: State, pod: Pod): Dependency | null {
   const { spec } = pod;
   const declared = declarationOf(ownerOf(state, pod), pod);
-  const folders = writtenFolders(spec);
+  const folders = writtenFolders(spec).join(', ');
   const place = folders || localDataOf(spec, declared, () => undefined).find(({ isCertain }) => isCertain)?.place;
   if (declared === 'disposable' || place === undefined) return null;
   // A guess from a volume's name is worth a warning, but doesn't keep a node from leaving.
@@ -43,7 +43,7 @@ function ofPod(state: State, pod: Pod): Dependency | null {
 /** Its files stay on the node while it has no pod there: when it is stopped, between runs, or after the node has died. */
 function ofPinnedWorkload(state: State, workload: KubeObject): Dependency | null {
   const template = (at(workload, 'spec.template') ?? at(workload, 'spec.jobTemplate.spec.template')) as PodTemplateSpec;
-  const folders = writtenFolders(template.spec);
+  const folders = writtenFolders(template.spec).join(', ');
   const node = folders === '' ? null : pinnedNodeOf(template.spec);
   if (
     node === null ||
@@ -57,16 +57,6 @@ function ofPinnedWorkload(state: State, workload: KubeObject): Dependency | null
 
 const declarationOf = (owner: KubeObject | null, pod: PodTemplateSpec): string | undefined =>
   owner?.metadata.annotations?.[localDataAnnotation] ?? pod.metadata?.annotations?.[localDataAnnotation];
-
-/** The host paths that it may write, as text. Devices, sockets and the system's own files hold no data of its own. */
-function writtenFolders({ containers, volumes = [] }: PodSpec): string {
-  const isWritten = (volume: string): boolean =>
-    containers.some(({ volumeMounts }) => volumeMounts?.some(({ name, readOnly }) => name === volume && !readOnly));
-  return volumes
-    .flatMap(({ name, hostPath }) => (hostPath !== undefined && isWritten(name) ? hostPath.path : []))
-    .filter((path) => !isOnEveryNode(path) && !/^\/dev(\/|$)|\.sock$/.test(path))
-    .join(', ');
-}
 
 function dependencyOf(application: WorkloadName, node: string, place: string, kind: Dependency['kind']): Dependency {
   const { namespace, name } = application;

@@ -8,6 +8,7 @@ import { failuresSurvived, isQuorate } from '../../../cluster/log/voters.ts';
 import type { Core } from '../../core/core.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus, Standing } from '../../peer/status.ts';
 import { backupProblems, backupStatuses } from './backups/backup-status.ts';
+import { unsavedProblems } from './backups/unsaved-problems.ts';
 import { certificateProblems, certificateStatuses } from './ingress/certificate-problems.ts';
 import { problemsOf } from './problems.ts';
 import { checksIn } from '../../../cluster/protocol/old-peers.ts';
@@ -62,6 +63,7 @@ export function peerStatus(core: Core, log: LogDescription, phase: string, fresh
       ...door.problems,
       ...attempt(core, { name: 'status', key: 'installed' }, () => installedProblems(core.state, nowWallMs)) ?? [],
       ...backupProblems(backups, nowWallMs),
+      ...attempt(core, { name: 'status', key: 'unsaved' }, () => unsavedProblems(core.state, backups)) ?? [],
       ...attempt(core, { name: 'status', key: 'margins' }, () => marginProblems(core.state, backups)) ?? [],
       ...certificateProblems(certificates),
       ...attempt(core, { name: 'status', key: 'credentials' }, () => credentialProblems(core.state, members.length, nowWallMs)) ?? [],

@@ -108,6 +108,18 @@ export const isOnEveryNode = (path: string): boolean =>
     path,
   );
 
+/** Whether a host path may hold an application's data. Devices, sockets and the system's own files don't. */
+export const holdsData = (path: string): boolean => !isOnEveryNode(path) && !/^\/dev(\/|$)|\.sock$/.test(path);
+
+/** The host paths with data that a pod may write. */
+export function writtenFolders({ containers, volumes = [] }: PodSpec): string[] {
+  const isWritten = (volume: string): boolean =>
+    containers.some(({ volumeMounts }) => volumeMounts?.some(({ name, readOnly }) => name === volume && !readOnly));
+  return volumes
+    .flatMap(({ name, hostPath }) => (hostPath !== undefined && isWritten(name) ? hostPath.path : []))
+    .filter(holdsData);
+}
+
 export function localDataOf(
   spec: PodSpec,
   declared: string | undefined,

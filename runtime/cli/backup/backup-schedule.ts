@@ -33,6 +33,7 @@ export interface ScheduleFlags extends ClientFlags, RepositoryFlags, KeptPeriods
   readonly now?: boolean;
   readonly resume?: boolean;
   readonly off?: boolean;
+  readonly none?: boolean;
 }
 
 const schedulePath = `${backupPath}/schedule`;
@@ -45,6 +46,10 @@ export async function schedule(flags: ScheduleFlags): Promise<void> {
   const settings = Object.entries({ times, timeZone, keep, ...periods, pauseMsMax, now, resume, destination }).filter(
     ([, value]) => value !== undefined,
   );
+  if (flags.none === true) {
+    if (settings.length > 0 || flags.off === true) throw new WrongCall('--none takes no other setting');
+    return acceptNoBackups(client);
+  }
   if (flags.off === true) {
     if (settings.length > 0) throw new WrongCall('--off takes no other setting');
     await client.json('DELETE', schedulePath).catch(explainOldPeer);
@@ -66,6 +71,14 @@ export async function schedule(flags: ScheduleFlags): Promise<void> {
     computer().console.log('Without --repository, backups hold neither claims nor images.');
   if (now === true) return awaitBackup(client, requestedAtMs);
   await show(client);
+}
+
+async function acceptNoBackups(client: RawClient): Promise<void> {
+  await client.json('PATCH', schedulePath, { none: true } satisfies ScheduleChange);
+  computer().console.log(
+    'Having no backups is accepted. Data that the disks lose is gone for good.\n' +
+      '`shoal backup schedule --off` makes that a problem again.',
+  );
 }
 
 async function destinationOf(flags: ScheduleFlags): Promise<BackupDestination | undefined> {

@@ -15,7 +15,9 @@ import { list } from '../../../cluster/state/query.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { volumeSummaries } from '../../../cluster/state/volumes/volume-summaries.ts';
-import { saveContents } from '../../admin/backup/contents.ts';
+import { backupAnnotation } from '../../../cluster/state/backups/backup-claims.ts';
+import { claimsWithData, unsavedFolders, unsavedFoldersText } from '../../../cluster/state/backups/unsaved-data.ts';
+import { fetchPlan, saveContents } from '../../admin/backup/contents.ts';
 import { gapLines } from '../../admin/backup/gaps.ts';
 import type { Contents } from '../../admin/backup/contents.ts';
 import { checkDestination, writeBackup } from '../../admin/backup/file.ts';
@@ -40,7 +42,7 @@ import { table } from '../../client/table.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import { pointsPath } from '../../../cluster/protocol/restore-points.ts';
 import type { PointList } from '../../../cluster/protocol/restore-points.ts';
-import { scheduledRepository } from '../volume/volume-restore.ts';
+import { defaultRepository, scheduledRepository } from '../volume/volume-restore.ts';
 import { describePoints } from '../../admin/backup/point-restore.ts';
 import type { OutputFlag } from '../../../sdk/output-option.ts';
 import { progressPrinter } from '../../client/progress-lines.ts';
@@ -66,10 +68,9 @@ const volumesNote = 'The contents of volumes are not included. See "Volumes" in 
 const repositoryHint = "--repository URL or $RESTIC_REPOSITORY; `shoal backup schedule` shows the cluster's";
 
 export async function save(file: string, flags: SaveFlags): Promise<void> {
-  const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;
-  const hasContents = [volumes, repository, claim, maxPause, repositoryPasswordFile].some((flag) => flag !== undefined);
+  const location = await contentsLocation(flags);
   const flaws: string[] = [];
-  const contents = hasContents ? await saveClaims(file, flags, (flaw) => flaws.push(flaw)) : undefined;
+  const contents = location === null ? undefined : await saveClaims(file, location, flags, (flaw) => flaws.push(flaw));
   const { objects, revision } = await download(file, flags, contents);
   const note =
     contents === undefined
@@ -82,15 +83,51 @@ export async function save(file: string, flags: SaveFlags): Promise<void> {
   for (const warning of contents?.hookWarnings ?? []) computer().console.error(`Warning: ${warning}.`);
   for (const { claim, reason } of contents?.skipped ?? [])
     computer().console.error(`Warning: claim ${claim} is not saved: ${reason}.`);
-  const excluded = claim === undefined ? (contents?.excluded ?? []) : [];
-  if (excluded.length > 0) computer().console.log(`Excluded on purpose: ${unsavedText(excluded)}.`);
+  await requireAllData(contents, flags);
   if (flaws.length > 0) throw new Error('the backup was written, but it is incomplete');
 }
 
-async function saveClaims(file: string, flags: SaveFlags, flawed: (message: string) => void): Promise<Contents> {
-  const location = flags.repository ?? process.env['RESTIC_REPOSITORY'];
-  if (!location)
-    throw new WrongCall('to include volumes, name a restic repository with --repository or $RESTIC_REPOSITORY');
+/** Rejects if the backup lacks data that its owner hasn't left out on purpose. */
+async function requireAllData(contents: Contents | undefined, flags: SaveFlags): Promise<void> {
+  const isWhole = flags.claim === undefined && flags.volumes !== false;
+  const { folders = [] } = isWhole ? await fetchPlan(openClient(flags)) : {};
+  for (const each of folders) computer().console.error(`Warning: ${unsavedFoldersText(each)}`);
+  const excluded = isWhole ? (contents?.excluded ?? []) : [];
+  if (excluded.length > 0) computer().console.log(`Excluded on purpose: ${unsavedText(excluded)}.`);
+  if (contents?.skipped !== undefined)
+    throw new Error(
+      "the backup was written, but it lacks those claims' data. Ask for a claim with `kubectl annotate pvc NAME " +
+        `${backupAnnotation}=true\`, exclude it with \`${backupAnnotation}=false\`, or name the others with --claim`,
+    );
+  if (folders.length > 0) throw new Error('the backup was written, but it lacks those folders');
+}
+
+/** The repository for the claims' data. Null if the owner has asked for none, or no claim has data. */
+async function contentsLocation(flags: SaveFlags): Promise<string | null> {
+  const { volumes, repository, claim, maxPause, repositoryPasswordFile } = flags;
+  const hasSettings = [repository, claim, maxPause, repositoryPasswordFile].some((flag) => flag !== undefined);
+  if (volumes === false && hasSettings) throw new WrongCall('--no-volumes takes no flag that is about volumes');
+  if (volumes === false) return null;
+  const client = openClient(flags);
+  const location = repository ?? (await defaultRepository(client));
+  if (location) return location;
+  const advice = 'name a restic repository with --repository or $RESTIC_REPOSITORY';
+  if (volumes === true || hasSettings) throw new WrongCall(`to include volumes, ${advice}`);
+  const { claims = [] } = await fetchPlan(client);
+  const count = claims.filter(({ fate }) => fate !== 'excluded').length;
+  if (count === 0) return null;
+  throw new Error(
+    `no backup was written, because it would lack the data of ${count === 1 ? '1 claim' : `${count} claims`}. ` +
+      `To include that, ${advice}. To save only the cluster's objects, pass --no-volumes`,
+  );
+}
+
+async function saveClaims(
+  file: string,
+  location: string,
+  flags: SaveFlags,
+  flawed: (message: string) => void,
+): Promise<Contents> {
   await checkDestination(file);
   const client = openClient(flags),
     repository = repositoryAt(location, null, flags, await readKeyFile(flags.keyFile));
@@ -133,6 +170,8 @@ export async function verify(file: string | undefined, flags: VerifyFlags): Prom
   if (lost.length > 0)
     throw new Error(`the repository no longer has ${lost.join(', ')}; a restore brings back the rest`);
   if (contents?.missing !== undefined) throw new Error('the backup is incomplete; a restore brings back what it has');
+  if (contents === null && flags.volumes !== false && claimsWithData(backup.state).length > 0)
+    throw new Error("the backup has none of the claims' data; if it is meant to hold only objects, pass --no-volumes");
   if (contents !== null)
     computer().console.log(
       'The repository has every snapshot. To read their data too, run `restic check --read-data`.',
@@ -245,6 +284,11 @@ export function describeBackup(file: string, { createdAt, state, contents }: Bac
     ),
     ...gapLines(contents?.gaps),
     ...unsaved('These claims are not saved:', [...(contents?.failed ?? []), ...(contents?.skipped ?? [])]),
+    ...section(
+      'These folders of nodes are not saved:',
+      ['WORKLOAD', 'FOLDERS'],
+      unsavedFolders(state).map(({ namespace, name, paths }) => [`${namespace}/${name}`, paths.join(', ')]),
+    ),
     ...unsaved('These claims are excluded on purpose:', contents?.excluded ?? []),
     ...section(
       'These pushed images come back:',

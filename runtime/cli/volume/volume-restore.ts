@@ -89,11 +89,17 @@ async function begin(
 }
 
 export async function scheduledRepository(client: RawClient): Promise<string> {
-  const { backups = [] } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
-  const location =
-    process.env['RESTIC_REPOSITORY'] || backups.find(({ owner }) => owner === null)?.schedule?.repository;
-  if (!location) throw new WrongCall('name the backup: a file, or a repository with --repository');
+  const location = await defaultRepository(client);
+  if (location === null) throw new WrongCall('name the backup: a file, or a repository with --repository');
   return location;
+}
+
+/** That of the environment, or else the schedule's. */
+export async function defaultRepository(client: RawClient): Promise<string | null> {
+  const { backups = [] } = await client.json<PeerStatus>('GET', '/shoal/v1/status');
+  return (
+    process.env['RESTIC_REPOSITORY'] || (backups.find(({ owner }) => owner === null)?.schedule?.repository ?? null)
+  );
 }
 
 async function cancel(flags: ClientFlags, claim: string, task: TaskSummary | undefined): Promise<void> {

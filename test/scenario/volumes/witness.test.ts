@@ -24,7 +24,8 @@ test('a volume waits for the server that alone has its latest writes, and the st
   scene.healthy();
   assert.equal([scene.inSync(), scene.record().requiredCopies], [['peer-1', 'peer-2'], 1]);
   const { survival, problems } = statusOf(scene, 1);
-  assert.equal([survival.verdict, survival.caveats.length, problems], ['yes', 2, []]);
+  const reasons = problems.map(({ reason }) => reason);
+  assert.equal([survival.verdict, survival.caveats.length, reasons], ['yes', 2, ['NoBackupSchedule']]);
 
   world.crash(1, true);
   scene.until('the other server', () => scene.record().attachment?.node === 'peer-2', 20_000);

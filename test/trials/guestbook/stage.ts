@@ -94,7 +94,10 @@ export async function startGuestbook(removed: readonly string[], unsyncedMs: num
         await sleep(2_000);
         const status = JSON.parse(await onLaptop('shoal status -o json')) as PeerStatus;
         assert.equal(
-          [status.survives, ...status.problems.map(({ message }) => message)],
+          [
+            status.survives,
+            ...status.problems.flatMap(({ reason, message }) => (reason === 'NoBackupSchedule' ? [] : message)),
+          ],
           [1],
           JSON.stringify(status.problems),
         );

@@ -120,7 +120,11 @@ export async function startStage(givenRelease?: string) {
         assert.is((await bind.resolve(zone)).addresses.length, servers.length);
         const found = await status();
         assert.equal(
-          [found.survives, found.problems, found.domains.filter(({ state }) => state !== 'Serving')],
+          [
+            found.survives,
+            found.problems.filter(({ reason }) => reason !== 'NoBackupSchedule'),
+            found.domains.filter(({ state }) => state !== 'Serving'),
+          ],
           [1, [], []],
           JSON.stringify([found.problems, found.domains]),
         );

@@ -81,7 +81,16 @@ async function backUp(cluster: HostCluster, files: Files): Promise<readonly Ack[
   const before = [...acks],
     startMs = performance.now();
   console.log(
-    await peer.ok([...shoalCommand, 'backup', files.backup, '--key-file', files.key, '--kubeconfig', peer.kubeconfig]),
+    await peer.ok([
+      ...shoalCommand,
+      'backup',
+      files.backup,
+      '--no-volumes',
+      '--key-file',
+      files.key,
+      '--kubeconfig',
+      peer.kubeconfig,
+    ]),
   );
   console.log(
     `The backup took ${count(performance.now() - startMs)} ms. Meanwhile ${acks.length - before.length} writes ` +

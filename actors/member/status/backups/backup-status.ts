@@ -10,6 +10,7 @@ import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import { withoutCredentials } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import { backupAnnotation, fateOf } from '../../../../cluster/state/backups/backup-claims.ts';
+import { unsavedFolders } from '../../../../cluster/state/backups/unsaved-data.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
@@ -23,8 +24,12 @@ export function backupStatuses(state: State, nowMs: number): BackupStatus[] {
     .filter(({ owner, schedule, paused }) =>
       owner === null ? Boolean(schedule ?? paused) : nodeOf(state, owner) !== null,
     )
-    .map((record) => statusOf({ ...record, last: record.last && withoutExcluded(state, record.last) }, nowMs))
+    .map((record) => statusOf({ ...record, last: record.last && asOfNow(state, record.last) }, nowMs))
     .map((status) => (status.owner === null && drills !== null ? { ...status, drills } : status));
+}
+
+function asOfNow(state: State, last: BackupResult): BackupResult {
+  return { ...withoutExcluded(state, last), ...(unsavedFolders(state).length > 0 && { lacksFolders: true }) };
 }
 
 /** A skipped claim stops counting as soon as it is excluded or deleted. */

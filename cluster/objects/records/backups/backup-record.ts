@@ -23,6 +23,8 @@ export interface BackupRecord extends KubeObject {
   readonly schedule: BackupSchedule | null;
   /** After a restore: the old cluster's schedule. Its key is empty if the restore lacked its secrets. */
   readonly paused?: BackupSchedule | null;
+  /** The owner has accepted that there is no schedule. Setting one ends that, and so does `--off`. */
+  readonly isDeclined?: boolean;
   /** Set if the next backup is not to wait for its time. */
   readonly requestedAtMs: number | null;
   /** The backup that a member is taking. Only its id may report a result. */
@@ -85,6 +87,8 @@ export interface BackupOutcome {
   readonly message: string;
   /** The claims that can't be saved. Users see such a backup as partial, but it is not tried again, and it is kept. */
   readonly skipped?: readonly UnsavedClaim[];
+  /** Only in a status: workloads write to folders of nodes, which also makes a backup partial. */
+  readonly lacksFolders?: boolean;
   /** Tells of optional hooks that failed, and of hooks that were not run. */
   readonly hookWarning?: string;
   /** The claims whose pause or room came near its limit. From release 0.9.0 on. */
@@ -99,8 +103,13 @@ export interface UnsavedClaim {
 
 export const noRepository = 'the schedule has no repository';
 
-export const outcomeWord = ({ outcome, skipped = [] }: BackupOutcome): BackupOutcome['outcome'] | 'partial' =>
-  outcome === 'complete' && skipped.length > 0 ? 'partial' : outcome;
+export function outcomeWord({
+  outcome,
+  skipped = [],
+  lacksFolders,
+}: BackupOutcome): BackupOutcome['outcome'] | 'partial' {
+  return outcome === 'complete' && (skipped.length > 0 || lacksFolders === true) ? 'partial' : outcome;
+}
 
 export const unsavedText = (claims: readonly UnsavedClaim[]): string =>
   claims.map(({ claim, reason }) => `${claim} (${reason})`).join(', ');

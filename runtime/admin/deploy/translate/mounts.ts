@@ -1,5 +1,8 @@
 // A service's named volumes and temporary file systems.
 
+import { at } from '../../../../cluster/objects/fields.ts';
+import { holdsData } from '../../../../cluster/objects/kinds/pod-data.ts';
+import { backupAnnotation } from '../../../../cluster/state/backups/backup-claims.ts';
 import { claimName, volumeGroupOf, volumesOf } from './claims.ts';
 import { objectName } from './context.ts';
 import type { ServiceContext } from './context.ts';
@@ -49,6 +52,15 @@ export function mountsOf(context: ServiceContext): Mounted {
       ...files.mounts,
     ],
   };
+}
+
+/** The pod's annotation, if the file accepts that backups lack every folder that the service writes on its node. */
+export function folderExclusionOf({ service: { volumes = [] } }: ServiceContext): Record<string, string> {
+  const written = volumes.filter(({ type, read_only: isReadOnly }) => type === 'node' && isReadOnly !== true);
+  const excluded = written.filter((mount) => at(mount['x-shoal'], 'backup') === false);
+  const isAccepted = ({ source = '' }: Mount): boolean =>
+    !holdsData(source) || excluded.some((mount) => mount.source === source);
+  return excluded.length > 0 && written.every(isAccepted) ? { [backupAnnotation]: 'false' } : {};
 }
 
 export const isNamed = ({ type, source }: Mount): boolean => type === 'volume' && Boolean(source);

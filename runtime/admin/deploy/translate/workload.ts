@@ -10,7 +10,7 @@ import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } fro
 import { hashOf, liveWorkloadOf, mayUseShoal, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
-import { isNamed, mountsOf } from './mounts.ts';
+import { folderExclusionOf, isNamed, mountsOf } from './mounts.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
 import { hostGatewayOf, podSettingsOf } from './pod.ts';
 import { serviceLimitsOf } from './process-limits.ts';
@@ -136,6 +136,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const annotations = unlessEmpty({
     ...annotationsOf(context),
     ...backupHooksOf(context),
+    ...folderExclusionOf(context),
     ...devices.annotations,
     ...hostGatewayOf(context),
     ...(!isOneOff && strategy.sharesVolumes && { [concurrentWritersAnnotation]: 'true' }),

@@ -41,6 +41,7 @@ import type {
 } from '../../../../../cluster/protocol/backups.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
 import { plannedClaims } from '../../../../../cluster/state/backups/backup-claims.ts';
+import { unsavedFolders } from '../../../../../cluster/state/backups/unsaved-data.ts';
 import { distinctUses, imageNamed, imagesIn } from '../../../../../cluster/state/images/images.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import { identityOf } from '../../../../../cluster/state/backups/restore.ts';
@@ -80,14 +81,19 @@ export const backupRoutes: readonly Route[] = [
     path: `${backupPath}/schedule`,
     callers: administrators,
     summary: 'Sets or changes the schedule.',
-    handle: onSchedule((_state, record, body, birth) => changeSchedule(record, body, birth.nowWallMs)),
+    handle: onSchedule((_state, record, body, birth) => {
+      if (!isScheduleChange(body)) return refusal('the body is not a backup schedule');
+      return body.none === true ? declineSchedule(record) : changeSchedule(record, body, birth.nowWallMs);
+    }),
   },
   {
     method: 'DELETE',
     path: `${backupPath}/schedule`,
     callers: administrators,
     summary: 'Removes the schedule.',
-    handle: onSchedule((_, record) => writing(record, { ...record, schedule: null, paused: null, run: null })),
+    handle: onSchedule((_, record) =>
+      writing(record, { ...record, schedule: null, paused: null, run: null, isDeclined: false }),
+    ),
   },
   {
     method: 'POST',
@@ -150,6 +156,7 @@ function planOf(state: State): BackupPlan {
     images: [...images.values()],
     cluster: identityOf(state),
     claims: plannedClaims(state),
+    folders: unsavedFolders(state),
     takesJointly: true,
   };
 }
@@ -166,10 +173,18 @@ const isScheduleChange = (value: unknown): value is ScheduleChange =>
     destination: optional(having({ key: matching(/^[\w+/=]+$/), directory: orNull(matching(/^\//)) })),
     now: optional(flag),
     resume: optional(flag),
+    none: optional(flag),
   })(value);
 
-function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): Decision {
-  if (!isScheduleChange(change)) return refusal('the body is not a backup schedule');
+function declineSchedule(record: BackupRecord): Decision {
+  if (record.schedule ?? record.paused)
+    return refusal(
+      'there is a backup schedule; to go without backups, first end it with `shoal backup schedule --off`',
+    );
+  return writing(record, { ...record, isDeclined: true });
+}
+
+function changeSchedule(record: BackupRecord, change: ScheduleChange, nowMs: number): Decision {
   const { paused } = record;
   if (paused && change.destination === undefined && (change.resume !== true || paused.key === ''))
     return refusal(`the schedule is paused since the restore; ${resumeAdvice(paused.key !== '')}`);
@@ -192,7 +207,13 @@ function changeSchedule(record: BackupRecord, change: unknown, nowMs: number): D
   const flaw = flawOf(schedule, nowMs) ?? flawOfPeriods(schedule);
   if (flaw !== null) return refusal(flaw);
   if (change.dryRun === true) return { response: json({}) };
-  const next = { ...record, schedule, paused: null, ...((change.now === true || paused) && { requestedAtMs: nowMs }) };
+  const next = {
+    ...record,
+    schedule,
+    paused: null,
+    isDeclined: false,
+    ...((change.now === true || paused) && { requestedAtMs: nowMs }),
+  };
   if (change.destination === undefined) return writing(record, next, { requestedAtMs: next.requestedAtMs });
   // A new destination has no backup yet, whatever has gone to the old one.
   const isSame = old?.repository?.id === repository?.id && old?.directory === schedule.directory;

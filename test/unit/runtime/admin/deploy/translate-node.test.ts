@@ -72,6 +72,19 @@ test("only a service that is tied to one node gets that node's folders and devic
     assert.match(alone({ devices: [device], ...placed('node.hostname == a') }).refused, 'expected a device', device);
 });
 
+test('a file accepts that backups lack its folders on a node only by marking each written one', () => {
+  const mount = (source, more) => ({ type: 'bind', source, target: source, ...more });
+  const excluded = mount('/mnt/media', { 'x-shoal': { backup: false } });
+  const absolutePaths = new Set(['/mnt/media', '/srv/uploads', '/var/log']);
+  const annotationWith = (...volumes) =>
+    alone({ volumes, ...placed('node.hostname == a') }, { absolutePaths }).pod.metadata.annotations?.[
+      'shoal.dev/backup'
+    ];
+  assert.is(annotationWith(excluded, mount('/var/log'), mount('/srv/uploads', { read_only: true })), 'false');
+  assert.is(annotationWith(excluded, mount('/srv/uploads')), undefined);
+  assert.is(annotationWith(mount('/var/log')), undefined);
+});
+
 test("a published port keeps its client's address, or the plan says that it doesn't", () => {
   function outcome(changes, asked) {
     const { find, warned } = alone(
