@@ -285,7 +285,7 @@ export const keyTable = {
   },
   'keep-preview': {
     is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'original', needs: null,
-    help: "On a [preview](../guides/previews.md), the older form of `protected: administrator`.",
+    help: "The [preview](../guides/previews.md) doesn't expire. `shoal preview keep` sets it.",
   },
   'keep-volume': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: null,
@@ -397,7 +397,7 @@ export const keyTable = {
   },
   'protected': {
     is: 'annotation', on: ['Namespace'], setBy: 'administrator', value: oneOf('administrator', 'holder'), restore: 'keep', needs: null,
-    help: 'Who has [protected](../guides/protection.md) the project. `shoal compose protect` sets it.',
+    help: 'Left by release 0.11.0. On a preview, `administrator` counts as `keep-preview`.',
   },
   'public-address': {
     is: 'annotation', on: ['Node'], setBy: 'administrator', value: ipv4, restore: 'drop', needs: null,

@@ -70,10 +70,8 @@ export interface ProjectDetails {
   readonly newerClaims?: readonly string[];
   /** The last backup is older than the namespace. */
   readonly isNewerThanBackup?: true;
-  /** Absent before release 0.11.0, like the next two. */
+  /** Absent before release 0.11.0, like the next one. */
   readonly schedules?: readonly ScheduleView[] | null;
-  /** Who has protected the project. */
-  readonly protection?: 'administrator' | 'holder' | 'none';
   /** How many variables it stores. */
   readonly variables?: number | null;
 }

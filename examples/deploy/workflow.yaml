@@ -4,7 +4,8 @@
 #     shoal access grant shop-ci --namespace shop --ttl 90d --out -
 #
 # The job needs no other secret once `shoal compose env import` has stored the project's variables.
-# It never passes --yes, so a step that would put data at risk fails the job, and waits for a person.
+# It never passes --yes or --confirm, so a step that would drop a domain or put data at risk fails the job,
+# and waits for a person.
 # For a preview of each pull request, add preview-workflow.yaml.
 name: Deploy
 on:

@@ -72,6 +72,12 @@ function addPreviewCommands(program: Command): readonly Command[] {
     .addOption(outputOption())
     .action(async (flags: ClientFlags) => (await import('./preview.ts')).list(flags));
   preview
+    .command('keep')
+    .description('as an administrator, stop a preview from expiring, and protect it like any other project')
+    .argument('<name>', 'as `shoal preview list` shows it')
+    .option('--off', 'let it expire again')
+    .action(async (name: string, flags: ClientFlags) => (await import('./preview.ts')).keep(name, flags));
+  preview
     .command('close')
     .description('delete a preview with its data')
     .argument('<name>', 'as `shoal preview list` shows it')

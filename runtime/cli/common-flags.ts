@@ -6,7 +6,9 @@ import type { Command } from 'commander';
 import { acceptFormatSynonyms } from '../../sdk/output-option.ts';
 
 /** These don't change the cluster. Every other command that talks to one names it on standard error. */
-const readers = /(^| )(status|list|domains|dashboard|rehearse|ps|stats|logs|history|outdated|config|export|save)$/;
+const readers = /(^| )(status|list|ls|domains|dashboard|rehearse|ps|stats|logs|history|outdated|config)$/;
+/** These leave the data as it is, but stop services or start pods for a while. */
+const savers = /(^| )(export|save)$/;
 /** Their standard error belongs to the user's program. */
 const passThrough = ['compose exec', 'compose run'];
 /** Without arguments or flags of their own, these only show the current settings. */
@@ -29,12 +31,13 @@ const hasFlag = (command: Command, flag: string): boolean => command.options.som
 function addTarget(command: Command, path: string): void {
   command.addOption(new Option('--cluster <name>', "the cluster's name in your kubeconfig").conflicts('context'));
   command.hook('preAction', () => {
-    if (changesCluster(command, path)) command.setOptionValue('namesTarget', true);
+    if (!changesCluster(command, path)) command.setOptionValue('onlyReads', true);
+    else if (!savers.test(path) && !passThrough.includes(path)) command.setOptionValue('namesTarget', true);
   });
 }
 
 function changesCluster(command: Command, path: string): boolean {
-  if (readers.test(path) || passThrough.includes(path)) return false;
+  if (readers.test(path)) return false;
   const given = Object.keys(command.opts()).filter((name) => command.getOptionValueSource(name) === 'cli');
   if (given.includes('dryRun')) return false;
   return !settings.includes(path) || command.args.length > 0 || given.some((name) => !targetFlags.includes(name));

@@ -214,21 +214,9 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
       );
 
   data.commands.find((each) => each.name() === 'import')?.addOption(confirmOption());
-  command(
-    'undelete',
-    'bring back the volumes that `down --volumes` removed from a protected project in the last day',
-    data,
-  )
+  command('undelete', 'bring back the volumes that `down --volumes` removed in the last day', data)
     .option('--at <time>', 'which deletion to undo, if there are several')
     .action(async (flags: UndeleteFlags) => (await import('./compose/undelete.ts')).undelete(flags));
-
-  command(
-    'protect',
-    "require the project's name as consent before it loses a domain, a password, a service or data",
-  ).action(async (flags: ProjectFlags) => (await import('./compose/protect.ts')).protect(flags));
-  command('unprotect', "end the project's protection")
-    .option('--confirm <project>', "the project's name, instead of typing it")
-    .action(async (flags: ProjectFlags) => (await import('./compose/protect.ts')).unprotect(flags));
 
   const env = compose.command('env').description('manage the variables that the cluster stores for the project');
   command('set', 'store variables, which every deployment then uses', env)

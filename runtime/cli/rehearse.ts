@@ -68,7 +68,7 @@ async function readLiveCluster(flags: ClientFlags): Promise<Inventory> {
   const { endpointOf } = await import('../client/kubeconfig.ts');
   const { createHttpTransport } = await import('../client/transport.ts');
   try {
-    const transport = createHttpTransport(endpointOf({ ...flags, orKubectl: true }));
+    const transport = createHttpTransport(endpointOf({ ...flags, orKubectl: true, onlyReads: true }));
     return await readInventory(createClient(transport, 'shoal-rehearse'));
   } catch (error) {
     // Exit code 1 would say that a weakness was found.

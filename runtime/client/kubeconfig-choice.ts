@@ -20,6 +20,8 @@ export interface KubeconfigFlags {
   readonly cluster?: string;
   /** Set for a command that changes the cluster, which then names it on standard error. */
   readonly namesTarget?: boolean;
+  /** Set for a command that changes nothing. Only such a command turns from a stopped `shoal dev` to another cluster. */
+  readonly onlyReads?: boolean;
   /** Instead of the context's: another peer of the same cluster. */
   readonly server?: string;
   /** For the library: in a file that the flags or $KUBECONFIG name, the current context may be any cluster's. */
@@ -119,8 +121,10 @@ export function findKubeconfigs(flags: KubeconfigFlags, notify: Notify = mention
       );
     }) ?? local[0];
   if (found !== undefined) {
-    if (context === undefined && stopped.length > 0 && !stopped.includes(found))
-      notify(`Using ${found}, because the cluster in ${dirname(stopped[0] ?? '')} is not running.`);
+    const [skipped] = stopped;
+    // A stopped cluster that comes later in the search wouldn't have been chosen anyway.
+    if (context === undefined && skipped !== undefined && skipped === local[0] && found !== skipped)
+      passOver(dirname(skipped), found, flags, notify);
     return [found];
   }
   if (existsSync(workerKubeconfig(defaultDir()))) throw new OnlyWorker(defaultDir());
@@ -128,6 +132,14 @@ export function findKubeconfigs(flags: KubeconfigFlags, notify: Notify = mention
     `no kubeconfig found${existsSync(kubectls) ? `, and ${kubectls} has no Shoal cluster${context === undefined ? '' : ` named "${context}"`}` : ''}; ` +
       "name one with --kubeconfig, or a peer's directory with --dir. " +
       'To create a cluster, run `shoal dev` for this computer, or `shoal add` for your servers',
+  );
+}
+
+function passOver(stoppedDir: string, found: string, { onlyReads }: KubeconfigFlags, notify: Notify): void {
+  if (onlyReads === true) return notify(`Using ${found}, because the cluster in ${stoppedDir} is not running.`);
+  throw new Error(
+    `nothing was changed, because the cluster in ${stoppedDir} is not running. Start it with \`shoal dev\`. ` +
+      `If you mean another cluster, name it with --cluster, or pass --kubeconfig ${found}`,
   );
 }
 

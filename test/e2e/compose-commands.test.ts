@@ -97,10 +97,11 @@ withCompose('the everyday commands work by the names of services', async () => {
   const runs = (): Promise<string> => shoal.ok('exec', 'db', 'cat', '/data/runs', '/data/kept/a');
   await until('the second run', async () => (await runs()) === 'run\nrun\none', patienceMs);
 
-  await shoal.ok('down', '-t', '600');
+  assert.match(await refusal(shoal, 'down', '--yes'), /the service db would be removed[^]*--confirm shop/);
+  await shoal.ok('down', '-t', '600', '--confirm', 'shop');
   assert.is(await shoal.ok('ps', '-aq'), '');
   assert.is(await claims('shop'), 'data\nfolder-uploads');
-  await shoal.ok('down', '-v');
+  await shoal.ok('down', '-v', '--confirm', 'shop');
   assert.is(await claims('shop'), 'folder-uploads');
 });
 
@@ -110,14 +111,14 @@ withCompose('a mount that an unnamed volume has taken over is not given to `run`
   await shoal.ok('up', '-d');
   await shoal.ok('exec', '-T', 'app', 'sh', '-c', 'echo >/data/row');
   write({ 'compose.yaml': fileWith('rows:/srv', '/data') });
-  await shoal.ok('up', '-d', '--yes');
+  await shoal.ok('up', '-d', '--yes', '--confirm', 'moved');
   const list = ['-T', 'app', 'sh', '-c', 'for row in /data/row /srv/row; do [ ! -e $row ] || echo $row; done'];
   assert.equal(
     [await shoal.ok('exec', ...list), await shoal.ok('run', '--rm', ...list)],
     ['/data/row\n/srv/row', '/srv/row'],
   );
   assert.match((await shoal.run(['data', 'export', '-y'])).stderr, 'app has rows at /data only because');
-  await Promise.all([shoal.ok('down', '-v'), compose.ok('down', '-v')]);
+  await Promise.all([shoal.ok('down', '-v', '--confirm', 'moved'), compose.ok('down', '-v')]);
 });
 
 withCompose('data moves in from Compose and out again, and an interrupted import changes nothing', async () => {
@@ -137,7 +138,7 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   await shoal.ok('data', 'export', './files', 'files.tar');
   const archive = readFileSync(join(dir, 'files.tar'));
   async function interruptedImport(signal: NodeJS.Signals): Promise<number | null> {
-    const child = shoal.spawn('data', 'import', '-y', 'data', '-');
+    const child = shoal.spawn('data', 'import', '-y', '--confirm', 'moving', 'data', '-');
     // More than a pipe holds, so the copy is under way when the write returns.
     const start = Buffer.concat([archive.subarray(0, -1024), Buffer.alloc(2 ** 22)]);
     await new Promise((sent) => child.stdin?.write(start, sent));
@@ -151,7 +152,7 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   await shoal.ok('up', '-d');
   await shoal.ok('exec', 'db', 'sh', '-c', 'echo shoal >> /data/rows');
 
-  assert.match(await refusal(shoal, 'data', 'import', 'data'), /will be replaced. Pass --yes/);
+  assert.match(await refusal(shoal, 'data', 'import', 'data'), /will be replaced[^]*pass --confirm moving --yes/);
   assert.match(await refusal(shoal, 'data', 'export', '-y', 'data', '.'), 'is not empty');
   assert.is(await interruptedImport('SIGINT'), 1);
   assert.is(await shoal.ok('exec', 'db', 'sh', '-c', 'cd /data; echo .s* *; cat rows'), '.s* rows\ncompose\nshoal');
@@ -188,7 +189,7 @@ withCompose(
     assert.is(await shoal.ok('exec', 'app', '/busybox', 'stat', '-c%u', '/data/file'), '7');
     write({ 'compose.override.yaml': { volumes: { data: { external: true, name: 'bare_data' } } } });
     await shoal.ok('up', '-d');
-    await shoal.ok('-p', 'bare', 'down', '-v');
+    await shoal.ok('-p', 'bare', 'down', '-v', '--confirm', 'bare');
     assert.is(await claims('bare'), 'data\nold');
   },
 );
@@ -266,7 +267,7 @@ withCompose(
       'new\n34 44\nseeded',
     );
     assert.match(await shoal.ok('up', '--dry-run'), 'app is unchanged');
-    await shoal.ok('down', '-t', '1');
+    await shoal.ok('down', '-t', '1', '--confirm', 'script');
   },
 );
 
@@ -309,7 +310,7 @@ withCompose('services share a network, check each other, reach their node, and a
   assert.match(await shoal.ok('up', '--dry-run', 'guest'), /vpn is unchanged[^]*guest uses its network/);
   write({ 'compose.yaml': { services: { ...services, proxy: site(82, { ports: ['22:22', '8082:82'] }) } } });
   assert.match(await refusal(shoal, 'up'), /nothing was changed[^]*port 22\/TCP on the nodes is used by SSH/);
-  await shoal.ok('down', '-t', '1');
+  await shoal.ok('down', '-t', '1', '--confirm', 'joined');
 });
 
 withCompose('colleagues build, deploy and push images, each in one namespace', async () => {
@@ -357,7 +358,7 @@ withCompose('colleagues build, deploy and push images, each in one namespace', a
   await bob.shoal.ok('up', '--kubeconfig', host.kubeconfig);
   await bob.shoal.ok('up');
   assert.match(await refusal(bob.shoal, 'data', 'import', '-y', 'nas', '.'), 'stay on their server');
-  await bob.shoal.ok('down', '-v');
+  await bob.shoal.ok('down', '-v', '--confirm', 'bob');
   assert.match(await bob.kubectl('get', 'pvc'), /nas +Bound/);
 
   const run = [
@@ -379,7 +380,7 @@ withCompose('colleagues build, deploy and push images, each in one namespace', a
   assert.not.match(await bob.image('list'), /\bada$/m);
   assert.match(await bob.image('remove', 'site:1', '--force'), 'untagged site:1');
   assert.match(await ada.image('list'), /^site:1 .* ada$/m);
-  await ada.shoal.ok('down');
+  await ada.shoal.ok('down', '--confirm', 'ada');
 });
 
 test.run();

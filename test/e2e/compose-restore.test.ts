@@ -72,7 +72,7 @@ withCompose('the commands work on a restored copy, and leave the original alone'
   assert.match(failure, 'the data is refreshed, but the hook in app has failed: complaint');
   assert.is(await seenBy('old'), '2 saved hooked');
 
-  await compose.ok('-p', 'old', 'down', '--volumes', '--yes');
+  await compose.ok('-p', 'old', 'down', '--volumes', '--confirm', 'old');
   assert.is(await original(), before);
   assert.is(await seenBy('shop'), '2 later');
 });
@@ -80,7 +80,7 @@ withCompose('the commands work on a restored copy, and leave the original alone'
 withCompose('a restore in place brings back the built image, and ends when the service is ready', async () => {
   const { host, compose, shoal, restore, seenBy } = await (saving ??= savedProject());
   const image = await host.kubectl('-n', 'shop', 'get', 'deployment', 'app', '-o', 'jsonpath={..containers[0].image}');
-  await compose.ok('down');
+  await compose.ok('down', '--confirm', 'shop');
   await shoal('image', 'remove', '--force', image);
   await until('the removal', async () => !(await shoal('image', 'list')).includes('shop-app'), patienceMs);
   const said = await restore('--yes');

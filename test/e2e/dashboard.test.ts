@@ -9,7 +9,7 @@ import { clusterTests, shoalCommand, until } from './cluster.ts';
 import { closeAll, executablePath, go, incidents, openPage, sees, startDashboard, wide } from './dashboard/browser.ts';
 import { answerWithUpkeep, application, hundredNodes, markup, podSpec } from './dashboard/fixtures.ts';
 import { assertMetricsAreServed, scrape } from './dashboard/monitoring.ts';
-import { addReleases, answerWithSite, createProject, protectAndSchedule } from './dashboard/project.ts';
+import { addReleases, answerWithSite, createProject, addVariablesAndSchedules } from './dashboard/project.ts';
 
 const isSkipped = executablePath === undefined && process.env['SHOAL_BROWSER'] !== 'required';
 if (isSkipped) console.log('SKIP the dashboard: no Chromium in /usr/bin');
@@ -200,9 +200,9 @@ step("the front page lists projects first, and each project's page shows the com
   const fact = (name, text) => page.locator('.facts > div', { hasText: name }).getByText(text).waitFor();
   await fact('Health', 'blog.test: fails');
   await fact('Backups', 'Complete');
-  await fact('Protection', 'Not protected');
-  await protectAndSchedule(leader);
-  await fact('Protection', 'By an administrator, 2 stored variables');
+  await fact('Variables', 'None stored');
+  await addVariablesAndSchedules(leader);
+  await fact('Variables', '2 stored');
   await fact('Schedules', '1 active');
   await row(/^site-clean None yet – 0 3 29 2 . Europe.Berlin \w/);
   await row(/^Last finished A rollback leads here .* 2(\.\d)? h ago site: blog:2/);

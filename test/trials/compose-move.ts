@@ -93,9 +93,9 @@ await runTrial(trial, async () => {
   await type('shoal compose up');
   await use('v2');
   writeProject('v2', 'database');
-  await type('shoal compose up --remove-orphans');
+  await type('shoal compose up --remove-orphans --confirm blog');
   await use('v2');
-  await type('shoal compose up --rollback --remove-orphans');
+  await type('shoal compose up --rollback --remove-orphans --confirm blog');
   writeProject('v2', 'db');
   await use('v2');
 
@@ -115,7 +115,7 @@ await runTrial(trial, async () => {
 
   await type('shoal compose stop');
   await type('shoal compose data export --yes');
-  await type('shoal compose down');
+  await type('shoal compose down --confirm blog');
   await type('docker compose up -d --build');
   await use('v2');
   console.log(`All ${posts.length} rows and files are there, after ${commands} commands.`);

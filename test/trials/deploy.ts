@@ -150,7 +150,7 @@ await runTrial(trial, async () => {
   assert.is(await page('cgi-bin/notes'), 'seeded\nrun\nrun\nrun', 'the data, after its pod was replaced');
 
   writeProject('v2');
-  assert.match(await deployed('--prune'), 'idle: removed');
+  assert.match(await deployed('--prune', '--confirm', 'notes'), 'idle: removed');
   load.stdin?.end();
   const [totals] = await Promise.all([text(load.stdout ?? process.stdin), once(load, 'close')]);
   console.log(`requests: ${totals}`);

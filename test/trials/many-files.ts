@@ -110,7 +110,7 @@ await runTrial({ cluster }, async () => {
   // A point that needs a pause of over 2 s fails.
   assert((await shoal('compose', 'up', '-d')).includes('Took the restore point'), 'no point was taken');
   await host.ok(['rm', '-r', join(data, 'photos')]);
-  await shoal('deploy', '--rollback', '--data', '--yes');
+  await shoal('deploy', '--rollback', '--data', '--yes', '--confirm', 'photos');
   await compare(await directoryOf('data'));
 
   if (!values['no-move']) await moveAndCompare();

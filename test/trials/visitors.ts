@@ -48,7 +48,7 @@ function deploy({ version = 0, status = 200, replicas = 1, site = {}, ...options
     'x-shoal': { domain, port: 80, ...site },
   };
   writeFileSync(file, JSON.stringify({ services: { web }, volumes: { data: { 'x-shoal': { size: '32Mi' } } } }));
-  return shoal(['deploy', '-f', file, '--yes'], options);
+  return shoal(['deploy', '-f', file, '--yes', '--confirm', 'shop'], options);
 }
 
 const curl = (url, flags, { ip } = first) =>

@@ -89,16 +89,16 @@ await runTrial({ cluster }, async () => {
   await inApp(saving('recent'));
   assert.match(await ada('deploy --yes', 1), 'shoal deploy --rollback --data');
   const afterPoint = new Date().toISOString();
-  assert.match(await ada('deploy --rollback --data', 2), 'pass --yes');
-  await ada('deploy --rollback --data --yes');
+  assert.match(await ada('deploy --rollback --data', 1), 'pass --confirm shop --yes');
+  await ada('deploy --rollback --data --yes --confirm shop');
   await expectState('1 recent recent');
-  await ada('deploy --rollback --data --yes');
+  await ada('deploy --rollback --data --yes --confirm shop');
   await expectState('1 ruined ruined');
   writeProject('3', saving('migrated'), { 'x-shoal': { restore_point: 'required' } });
   await ada('deploy --yes');
   await ada('deploy --rollback');
   await expectState('1 migrated migrated');
-  assert.match(await ada('deploy --rollback --data --yes', 1), /no restore point was taken[^]*POINT/);
+  assert.match(await ada('deploy --rollback --data --yes --confirm shop', 1), /no restore point was taken[^]*POINT/);
   await ada(`restore --namespace shop --before ${afterPoint} --yes`);
   await expectState('1 recent recent');
 

@@ -12,7 +12,6 @@ export function drawTeamWeek(seed, { random, pick, weighted }) {
   const peers = pick([1, 1, 3]);
   const layout = { sites: 1, storage: 'local', isShared: true, hasPassword: random.chance(1, 2) };
   const first = { version: 1, layout, isScheduled: true };
-  const isProtected = random.chance(2, 3);
   const hasBackup = random.chance(1, 2);
   let versions = first.version;
   let keys = 0;
@@ -74,7 +73,8 @@ export function drawTeamWeek(seed, { random, pick, weighted }) {
   };
   const always = { deploy: 1, rotate: 2, failure: 2, data: 2, restore: 2, pause: 1, firstKey: 2, leaveOut: 2 };
   const possible = () => ({
-    ...(isProtected && { slip: 2, accident: 10 }),
+    slip: 2,
+    accident: 7,
     ...(hasBackup && { backup: 3 }),
     ...(canMove && { move: 4 }),
     ...(peers > 1 && { lostRun: 8 }),
@@ -85,12 +85,11 @@ export function drawTeamWeek(seed, { random, pick, weighted }) {
   const drawPreview = (preview) => ({ preview, name: `${project}-pr-${random.between(1, 2)}`, faults: drawFaults(1) });
   const drawPreviews = (verbs) => (hasPreviews ? verbs.map(drawPreview) : []);
   const steps = [
-    ...(isProtected ? [{ line: 'compose protect' }] : []),
     ...(random.chance(1, 2) ? [{ line: 'compose env import' }] : []),
     ...(hasBackup ? [{ line: backup }] : []),
     ...drawPreviews(['open', 'open']),
     ...drawEpisode(),
-    ...drawPreviews([pick(['open', 'close', 'protect'])]),
+    ...drawPreviews([pick(['open', 'close', 'keep'])]),
     ...drawEpisode(),
     ...(hasPreviews ? [{ preview: 'expire', jumpMs: pick([0, 30 * 86_400_000]) }] : []),
   ];

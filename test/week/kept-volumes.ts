@@ -1,4 +1,4 @@
-// Judges that a protected project's deleted volumes are kept, and that the owner can bring them back.
+// Judges that a project's deleted volumes are kept, and that the owner can bring them back.
 
 import { get } from '../../cluster/state/query.ts';
 import { project } from './shop.ts';
@@ -7,7 +7,7 @@ import { demand } from './violation.ts';
 
 export const takeDown = `compose down -v --confirm ${project} --yes`;
 
-export function createKeptVolumes(cluster, isProtected) {
+export function createKeptVolumes(cluster) {
   /** Oldest first. */
   let owed = [];
   let lastVolume;
@@ -28,7 +28,7 @@ export function createKeptVolumes(cluster, isProtected) {
   }
 
   function judgeTurn({ line }) {
-    isGoing = isProtected() && deletesVolumes(line);
+    isGoing = deletesVolumes(line);
     judgeMoment();
   }
 

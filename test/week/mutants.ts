@@ -179,7 +179,7 @@ export const mutants = {
   'down-deletes-the-secrets': {
     check: 'team/empty-key',
     week: 'undeleted data is not served without its password',
-    swaps: [swap('runtime/cli/compose/lifecycle.ts', 'protection.isProtected', 'false', '!removesAll || ')],
+    swaps: [swap('runtime/cli/compose/lifecycle.ts', 'isProtected', 'false', '!removesAll || ')],
   },
   'any-file-may-be-left-out': {
     check: 'team/left-out',

@@ -30,7 +30,6 @@ const failingWithPhotos = large(
 );
 const shared = { ...laidOut({ isShared: true, hasPassword: true }), isScheduled: true };
 const inTeam = (...steps) => ({ ...week(shared, ...steps), team: { runSeconds: 50 } });
-const protect = { line: 'compose protect' };
 const pushBy = (deployer) => ({ line: 'deploy --yes', deployer, release: { ...shared, version: 2 } });
 const lose = (choose) => ({ event: 'lose', choose });
 
@@ -194,11 +193,6 @@ export const namedWeeks = {
     { line: 'deploy --rollback --to 1 --yes' },
     { line: 'deploy --rollback --to 1 --release-variables --yes' },
   ),
-  'undeleted data is not served without its password': inTeam(
-    protect,
-    { line: takeDown },
-    { undeletes: true },
-    pushBy('ci'),
-  ),
-  "a deployer who lacks production's file changes nothing": inTeam(protect, pushBy('newcomer')),
+  'undeleted data is not served without its password': inTeam({ line: takeDown }, { undeletes: true }, pushBy('ci')),
+  "a deployer who lacks production's file changes nothing": inTeam(pushBy('newcomer')),
 };

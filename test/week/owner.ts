@@ -4,7 +4,7 @@ import { createChoreJudge } from './chores.ts';
 import { createEvents } from './events.ts';
 import { createJudge } from './judge.ts';
 import { jobOn, judgeJobs, largeClaimOf } from './large-data.ts';
-import { layoutOf } from './shop.ts';
+import { layoutOf, project } from './shop.ts';
 import { adviceIn, hasVerdict, isAlreadyDone, isChore, kindOf, releasesIn, withoutAutomaticRollback } from './told.ts';
 import { Violation } from './violation.ts';
 import { deskOf } from './deployers.ts';
@@ -47,7 +47,7 @@ export function createOwner(cluster, terminal, application, { log, team, dir }) 
       turns.set(record, { before: look() });
     }
     function start({ line: template, faults, release: saved, aim, endsWithinMs = commandMsMax }) {
-      const line = events.fill(template);
+      const line = team === undefined ? withConsent(events.fill(template)) : events.fill(template);
       if (isChore(line)) chores.begin(line);
       if (saved !== undefined) log(`# saves ${JSON.stringify((release = saved))}`);
       const before = look();
@@ -267,6 +267,12 @@ const inTurns = (records) =>
     .filter(({ hasLocked, line }) => hasLocked || ['backup', 'restore'].includes(kindOf(line)))
     .map((record) => ({ ...record, isDisturbed: true, isOvertaken: record.isOvertaken ?? true }))
     .sort((a, b) => a.before.atMs - b.before.atMs);
+
+/** With --yes, nothing is asked, so an owner who works alone and agrees to everything gives the name too. */
+const withConsent = (line) =>
+  line.includes('--yes') && !line.includes('--confirm') && ['deploy', 'rollback', 'down'].includes(kindOf(line))
+    ? `${line} --confirm ${project}`
+    : line;
 
 /** The owner agrees to everything. */
 const answerTo = (prompt) => /Type (\S+) to continue/.exec(prompt)?.[1] ?? 'y';

@@ -1,7 +1,7 @@
 // Plays and judges the previews of a team's week.
 //
 // A step `{ preview, name, faults }` is a branch's job that will `open` and deploy a preview or `close` it, or an
-// administrator who will `protect` it. With `expire`, the clocks jump by `jumpMs`, and the team waits out the lifetime.
+// administrator who will `keep` it. With `expire`, the clocks jump by `jumpMs`, and the team waits out the lifetime.
 
 import { previewLimits } from '../../cluster/limits/previews.ts';
 import { get, list } from '../../cluster/state/query.ts';
@@ -36,7 +36,7 @@ export function createPreviews(cluster, type) {
     });
   }
 
-  /** The namespaces and volumes of the previews that nobody has protected. */
+  /** The namespaces and volumes of the previews that nobody keeps. */
   const leftovers = () =>
     [
       ...list(cluster.state(), 'core/namespaces').map(({ metadata }) => metadata.name),
@@ -56,8 +56,8 @@ export function createPreviews(cluster, type) {
       const { code, isDisturbed } = await type({ line: `preview close ${name}`, faults }, 'branch', name);
       demand(code !== 0 || isDisturbed || namespace(name) === null, 'truth/preview', `${name} was said to be closed`);
     },
-    async protect({ name }) {
-      if (isOpen(name) && (await type({ line: `compose -p ${name} protect` })).code === 0) owed.set(name, Infinity);
+    async keep({ name }) {
+      if (isOpen(name) && (await type({ line: `preview keep ${name}` })).code === 0) owed.set(name, Infinity);
     },
     async expire({ jumpMs }) {
       cluster.advanceWallClocks(jumpMs);

@@ -25,7 +25,6 @@ export function createTeamJudge({ runSeconds }, application) {
   let stored = [undefined];
   /** The key of the last deployment or rollback, if that succeeded. */
   let workingKey;
-  let isProtected = false;
   /** Whether the last command has left a release complete and running. */
   let isSettled = false;
   let wasSettledAtBackup = false;
@@ -60,7 +59,7 @@ export function createTeamJudge({ runSeconds }, application) {
   function judgeMoment() {
     for (const { key, debug } of [...servers.values(), ...runs.values()]) {
       demand(Boolean(key), 'team/empty-key', 'a container runs without its key');
-      demand(!isProtected || debug === 'false', 'team/left-out', "a container runs without production's file");
+      demand(debug === 'false', 'team/left-out', "a container runs without production's file");
     }
     keptVolumes.judgeMoment();
     for (const key of previewKeys) demand(key === 'secret-of-branch', 'team/inherited', `a preview has the key ${key}`);
@@ -76,14 +75,13 @@ export function createTeamJudge({ runSeconds }, application) {
   /** Call it after the first deployment. */
   async function start(given) {
     cluster = given;
-    keptVolumes = createKeptVolumes(cluster, () => isProtected);
+    keptVolumes = createKeptVolumes(cluster);
     for (const name of ['colleague', 'ci']) await grantAccess(cluster.client, { name, namespaces: [project] }, 600_000);
     cluster.watch(lookMs, judgeMoment);
     demand(await cluster.within(nextRunMsMax, () => runs.size > 0), 'team/schedule', 'the first run did not start');
   }
 
   function noteSettings({ line, code }) {
-    if (line === 'compose protect' && code === 0) isProtected = true;
     if (!line.startsWith('compose env')) return;
     const value = line.split('=')[1] ?? ownersKey;
     stored = code === 0 ? [value] : [...stored, value];
@@ -93,7 +91,7 @@ export function createTeamJudge({ runSeconds }, application) {
     const { line, code, before, after } = turn;
     demand(!says(turn, /secret-/), 'team/value-shown', 'the output shows the value of a variable');
     const hasLostDomain = before.status !== 404 && after.status === 404 && !line.includes('--confirm');
-    demand(!isProtected || !hasLostDomain, 'team/slip', 'the protected project has lost its domain');
+    demand(!hasLostDomain, 'team/slip', 'the project has lost its domain');
     const isOpen = layoutOf(turn.release).hasPassword && after.status !== 404 && !after.isClosed;
     demand(!isOpen, 'team/open-site', 'the site has lost its password');
     keptVolumes?.judgeTurn(turn);

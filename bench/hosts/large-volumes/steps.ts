@@ -64,7 +64,7 @@ export const steps: Readonly<Record<string, Step>> = {
   'roll back with data': {
     prepare: ({ inVolume }) => inVolume('touch migrated'),
     async run({ site, inVolume }) {
-      await site.type('shoal deploy --rollback --data --prune --yes');
+      await site.type('shoal deploy --rollback --data --prune --yes --confirm guestbook');
       site.visits.length = savedVisits;
       assert.not.match(await inVolume('ls'), 'migrated');
     },

@@ -66,7 +66,7 @@ function refusalOf(write: Admission, preview: Preview): string | null {
 function claimRefusal({ writing: { state, route }, old }: Admission, claim: PersistentVolumeClaim): string | null {
   const isKept = (each: KubeObject | null): boolean => each?.metadata.annotations?.[keepVolumeAnnotation] === 'true';
   if (isKept(claim) && !isKept(old) && isDisposable(state, route.namespace))
-    return "its volumes can't be kept after their deletion, unless an administrator protects it";
+    return "its volumes can't be kept after their deletion, unless an administrator keeps the preview";
   const className = classNameOf(claim);
   const isNewClass = old === null || classNameOf(old as PersistentVolumeClaim) !== className;
   return isNewClass && get<StorageClass>(state, classKey(className))?.reclaimPolicy === 'Retain'

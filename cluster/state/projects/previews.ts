@@ -15,7 +15,7 @@ export const namespaceNamed = (state: State, name: string): KubeObject | null =>
 
 export const previewNamed = (state: State, name: string): Preview | null => previewOf(namespaceNamed(state, name));
 
-/** A preview's data gets no backups or restore points, unless an administrator has protected it. */
+/** A preview's data gets no backups or restore points, unless an administrator keeps it. */
 export const isDisposable = (state: State, name: string): boolean => isDisposablePreview(namespaceNamed(state, name));
 
 export const previewNamespaces = (state: State): KubeObject[] =>

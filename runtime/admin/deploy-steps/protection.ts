@@ -1,8 +1,7 @@
-// Asks before a command drops a domain, a site's password, a service or data. A protected project needs its name as
-// consent. Any other is asked only at a terminal, so that scripts go on as they always have.
+// Asks for the project's name before a command drops a domain, a site's password, a service or data.
 
 import { computer } from '../../client/computer.ts';
-import { agreed, confirmed } from '../../client/ask.ts';
+import { agreed } from '../../client/ask.ts';
 
 export interface ConsentFlags {
   /** The project's name. */
@@ -12,28 +11,28 @@ export interface ConsentFlags {
 
 export interface Stake {
   readonly project: string;
-  readonly isProtected: boolean;
-  /** One sentence for each thing that would be lost. */
+  /** One sentence for each thing that would be lost. A preview has none. */
   readonly losses: readonly string[];
+  /** The command has a question of its own, which `--confirm` doesn't answer. */
+  readonly needsYes?: boolean;
 }
 
 /** Rejects without consent. Resolves with whether the user has just given it at the terminal. */
 export async function confirmLosses(
-  { project, isProtected, losses }: Stake,
+  { project, losses, needsYes }: Stake,
   { confirm, yes }: ConsentFlags,
 ): Promise<boolean> {
   if (confirm !== undefined && confirm !== project)
     throw new Error(`nothing was changed, because --confirm names ${confirm}, but this is the project ${project}`);
   if (losses.length === 0 || confirm === project) return false;
   const list = losses.map((text) => `  ${text}`).join('\n');
-  const mayAsk = computer().process.stdin.isTTY && yes !== true;
-  if (isProtected && !mayAsk)
+  if (!computer().process.stdin.isTTY || yes === true) {
+    const flags = `--confirm ${project}${needsYes === true && yes !== true ? ' --yes' : ''}`;
     throw new Error(
-      `nothing was changed, because ${project} is protected, and:\n${list}\nIf you mean it, pass --confirm ${project}.`,
+      `nothing was changed, because ${project} is protected, and:\n${list}\nIf you mean it, pass ${flags}.`,
     );
-  if (!mayAsk) return false;
-  computer().console.error(`${isProtected ? `${project} is protected` : `In ${project}`}:\n${list}`);
-  if (isProtected) await agreed(project);
-  else if (!(await confirmed('Go on?'))) throw new Error('nothing was changed');
+  }
+  computer().console.error(`${project} is protected:\n${list}`);
+  await agreed(project);
   return true;
 }

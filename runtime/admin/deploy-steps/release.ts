@@ -224,13 +224,12 @@ async function askForPlan(
   risks: readonly string[],
   flags: DeployFlags,
 ): Promise<void> {
-  const isProtected = facts.isProtected === true;
-  const losses = isProtected ? [...dropped, ...risks] : dropped;
+  const losses = facts.isProtected ? [...dropped, ...risks] : [];
   onLosses?.(losses);
   if (flags.dryRun === true) return;
   // A plan that was shown has its consent already, or is that of an automatic rollback.
   const hasAgreed =
-    isPlanShown !== true && (await confirmLosses({ project: project.name, isProtected, losses }, flags));
+    isPlanShown !== true && (await confirmLosses({ project: project.name, losses, needsYes: risks.length > 0 }, flags));
   if (risks.length > 0 && flags.yes !== true && !hasAgreed) await askConsent();
 }
 

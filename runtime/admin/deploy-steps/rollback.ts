@@ -92,8 +92,7 @@ async function carryOut(rollback: Rollback, planned: NextRelease, course: Course
   const asks = data !== null || (flags.to !== undefined && !isResumed);
   if (asks) {
     const losses = await showPlan(rollback, next, data, flags);
-    const isProtected = next.facts.isProtected === true;
-    const stake = { project: rollback.project, isProtected, losses: isProtected ? losses : [] };
+    const stake = { project: rollback.project, losses: next.facts.isProtected ? losses : [], needsYes: true };
     if (!(await confirmLosses(stake, flags)))
       await (data === null ? confirmRollback(target, flags) : confirmRestore(namespace, flags));
     if (data !== null) await rollBackData(rollback, data, flags.timeout);

@@ -27,7 +27,7 @@ import type { Project } from './translate/project.ts';
 import type { Original } from './translate/copies.ts';
 import { readOriginal } from './live/history.ts';
 import { previewOf } from '../../../cluster/objects/records/previews.ts';
-import { protectorOf } from '../../../cluster/objects/records/projects/protection.ts';
+import { isDisposablePreview } from '../../../cluster/objects/records/projects/protection.ts';
 import { cannotIsolate } from '../../../cluster/state/network/isolation.ts';
 import { imageNameOf } from './translate/project.ts';
 
@@ -43,7 +43,8 @@ export interface ClusterFacts extends DeployFacts {
   readonly hasOneNode: boolean;
   readonly isRelayed?: boolean;
   readonly isPreview?: boolean;
-  readonly isProtected?: boolean;
+  /** False only for a preview that no administrator keeps. */
+  readonly isProtected: boolean;
   /** The project's namespace, or one that stands in for it until it exists. */
   readonly trialNamespace: string;
 }
@@ -72,7 +73,7 @@ export async function askCluster(client: Client, namespace: string): Promise<Clu
     hasOneNode: nodes?.length === 1,
     isRelayed: nodes?.some(cannotIsolate) === true,
     isPreview: previewOf(existing) !== null,
-    isProtected: protectorOf(existing, choices) !== null,
+    isProtected: !isDisposablePreview(existing),
     trialNamespace: existing === null ? 'default' : namespace,
   };
 }
@@ -87,6 +88,7 @@ export const factsWithoutCluster = (namespace: string, choice: ClassChoice): Clu
   choices: {},
   nodes: [],
   hasOneNode: false,
+  isProtected: true,
   trialNamespace: namespace,
 });
 

@@ -100,7 +100,7 @@ async function begin(opened: OpenedBackup, flags: NamespaceRestoreFlags): Promis
     const preview = source === target ? previewOf(saved) : null;
     if (preview !== null)
       computer().console.log(
-        `${target} is a preview, and its lifetime begins again. \`shoal compose -p ${target} protect\` keeps it.`,
+        `${target} is a preview, and its lifetime begins again. \`shoal preview keep ${target}\` keeps it.`,
       );
     await client.json('POST', '/api/v1/namespaces', {
       metadata: {

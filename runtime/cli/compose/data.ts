@@ -30,7 +30,7 @@ import { openProject, servicesOf, unfinishedImports } from '../../admin/compose/
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
-import { readProtection } from '../../admin/compose/protection.ts';
+import { isProtectedProject } from '../../admin/compose/protection.ts';
 import { remember } from '../../admin/deploy/live/choices.ts';
 import { namespaceFor } from '../../admin/deploy/live/history.ts';
 import { claimNamespace } from '../../admin/deploy/releases/release-store.ts';
@@ -105,7 +105,7 @@ export async function importData(
     await claimNamespace(client, namespace, held.name);
 
     // Every question comes before the first change.
-    const { isProtected } = await readProtection(client, namespace);
+    const isProtected = await isProtectedProject(client, namespace);
     const empty: ProjectVolume[] = [];
     for (const { volume, place } of moves.filter((each) => existing.has(each.volume.claim)))
       await inClaim(volume, async (target) => {
@@ -114,7 +114,7 @@ export async function importData(
         const fromNothing = (await place.measure())?.entries === 0 ? `, and ${place.name} is empty` : '';
         const text = `${target.name} holds ${bytesText(usedBytes)}${fromNothing}. Its files will be replaced.`;
         const losses = isProtected ? [text] : [];
-        if (!(await confirmLosses({ project: held.name, isProtected, losses }, flags))) await agree(flags, text);
+        if (!(await confirmLosses({ project: held.name, losses, needsYes: true }, flags))) await agree(flags, text);
       });
     for (const volume of empty) await markAs(volume);
     for (const { claim, manifest, names } of moves.map(({ volume }) => volume)) {

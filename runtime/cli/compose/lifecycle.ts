@@ -13,8 +13,7 @@ import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
 import { isFolderVolume, isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
-import { readProtection } from '../../admin/compose/protection.ts';
-import type { Protection } from '../../admin/compose/protection.ts';
+import { isProtectedProject } from '../../admin/compose/protection.ts';
 import { isOurs, kinds, listInstalled, podKind, serviceOf } from '../../admin/deploy/live/installed.ts';
 import { domainLoss, serviceLoss } from '../../admin/deploy/changes/losses.ts';
 import { checkAllowed } from '../../admin/deploy/releases/operation.ts';
@@ -169,10 +168,10 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const [mate] = podMatesOf(services);
   if (mate !== undefined) throw new Error(`${mate} shares a pod with these services; name it too`);
   const removesAll = flags.volumes === true && staying.length === 0;
-  const protection = await readProtection(client, namespace);
+  const isProtected = await isProtectedProject(client, namespace);
   // A rollback may need the Secrets, and they tell a protected project's next deployment which values it lacks. That
   // deployment deletes those that nothing names.
-  const keepsSecrets = !removesAll || protection.isProtected;
+  const keepsSecrets = !removesAll || isProtected;
   const store = await openReleases(client, namespace, project.name);
   if (flags.volumes === true) checkAllowed(store.get(), removesAll ? 'remove' : 'replaceData');
   const labels = new Set([...asked, ...services.map(({ label }) => label)]);
@@ -184,7 +183,8 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       isOwnedVolume(each, file, labels) &&
       (names.length === 0 || theirs.includes(each.metadata.name)),
   );
-  const keepsVolumes = await confirmDown(project, { services, installed, claims, ...protection }, flags);
+  const losses = isProtected ? lossesOfDown(services, installed, claims) : [];
+  await confirmLosses({ project: project.name, losses }, flags);
 
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
   await halt(project, services, flags, schedules, () => undefined);
@@ -203,7 +203,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
         'Pass --remove-orphans or --profile.',
     );
   if (flags.volumes !== true) return;
-  await deleteClaims(project, claims, staying, keepsVolumes);
+  await deleteClaims(project, claims, staying, isProtected);
   if (staying.length === 0) mentionKeptFolders(namespace, installed);
 }
 
@@ -217,34 +217,22 @@ function mentionKeptFolders(namespace: string, installed: readonly KubeObject[])
   }
 }
 
-interface Removal extends Protection {
-  readonly services: readonly LiveService[];
-  readonly installed: readonly KubeObject[];
-  readonly claims: readonly KubeObject[];
-}
-
-/** Rejects without consent. Resolves with whether the cluster is to keep the claims' volumes for a day. */
-async function confirmDown(
-  project: LiveProject,
-  { services, installed, claims, isProtected, isDisposable }: Removal,
-  flags: DownFlags,
-): Promise<boolean> {
-  const { name } = project;
-  const keepsVolumes = isProtected && !isDisposable;
+function lossesOfDown(
+  services: readonly LiveService[],
+  installed: readonly KubeObject[],
+  claims: readonly KubeObject[],
+): string[] {
   const sites = installed.filter(
     (each) =>
       each.kind === kinds.ingress.kind && isOurs(each) && services.some(({ label }) => label === serviceOf(each)),
   );
-  const end = keepsVolumes ? 'but could be brought back for a day' : 'with its data';
-  // Removing services is all that a plain `down` is for, so only a protected project asks about that.
-  const losses = [
-    ...(isProtected
-      ? [...sites.flatMap(hostsOf).map(domainLoss), ...services.map((each) => serviceLoss(each.name))]
-      : []),
-    ...claims.map(({ metadata }) => `the volume ${metadata.name} would be deleted, ${end}`),
+  return [
+    ...sites.flatMap(hostsOf).map(domainLoss),
+    ...services.map(({ name }) => serviceLoss(name)),
+    ...claims.map(
+      ({ metadata }) => `the volume ${metadata.name} would be deleted, but could be brought back for a day`,
+    ),
   ];
-  await confirmLosses({ project: name, isProtected, losses }, flags);
-  return keepsVolumes;
 }
 
 /** Comes before the Secrets are deleted, so that no rollback leads to a release that lacks them. */

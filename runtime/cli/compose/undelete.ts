@@ -1,4 +1,4 @@
-// `shoal compose data undelete`: brings back the volumes that `down --volumes` removed from a protected project.
+// `shoal compose data undelete`: brings back the volumes that `down --volumes` removed.
 
 import {
   awaitDeletions,
@@ -23,7 +23,7 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
   const { name, namespace } = project;
   await awaitDeletions(project.client, namespace);
   if ((await listDeletions(project.client, namespace)).length === 0)
-    throw new Error(`${name} has no deleted volumes to bring back; only a protected project keeps them, for a day`);
+    throw new Error(`${name} has no deleted volumes to bring back; they are kept for a day, except in a preview`);
   await locked(project, 'data undelete', 'replaceData', async ({ client }) => {
     const { at, claims } = choose(await listDeletions(client, namespace), flags.at);
     const newer = await successorsOf(client, namespace, claims);

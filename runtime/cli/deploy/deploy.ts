@@ -27,6 +27,7 @@ import { refuse } from '../../admin/deploy/request.ts';
 import { needsSeed } from '../../admin/deploy/rollout/rollout.ts';
 import { selectServices } from '../../admin/deploy/compose/selection.ts';
 import { leftOutFiles, overruledFiles, stragglersOf } from '../../admin/deploy/sources/left-out.ts';
+import { checkoutIds } from '../../admin/deploy/sources/checkout-ids.ts';
 import { checkoutOf, serviceNamed, withLastFiles, withSources } from '../../admin/deploy/sources/record.ts';
 import { askCluster, factsWithoutCluster, surroundingsOf } from '../../admin/deploy/surroundings.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
@@ -38,7 +39,6 @@ import { imageNameOf } from '../../admin/deploy/translate/project.ts';
 import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
-import { storedIn } from '../../admin/deploy/variables/stored.ts';
 import { usageOf } from '../../admin/deploy/variables/usage.ts';
 import { vanishingValues } from '../../admin/deploy/variables/vanishing.ts';
 import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
@@ -54,6 +54,7 @@ import { afterError, afterFailure } from '../../admin/deploy-steps/auto-rollback
 import type { Interruption } from '../../admin/deploy-steps/auto-rollback.ts';
 import type { DeployFlags } from '../../admin/deploy-steps/flags.ts';
 import { keptVolumeWarnings } from './kept-volumes.ts';
+import { filesReadLine } from './files-read.ts';
 import { checkFiles, checkProfiles } from './left-out.ts';
 import { announceVolumes, folderQuestion } from '../../admin/deploy-steps/plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
@@ -64,7 +65,8 @@ import { addressLines, reportDomains, warn } from '../../admin/deploy-steps/repo
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from '../../admin/deploy-steps/rollback.ts';
 import { checkStored, openIfReachable } from './stored-variables.ts';
-import { checkVanishing, warnOfVanishing } from './vanishing.ts';
+import { settleCheckout } from './takeover.ts';
+import { checkVanishing, harmsPreview, warnOfVanishing } from './vanishing.ts';
 
 const clientFor = (flags: ClientFlags): Client => projectClient(endpointOf(flags));
 
@@ -83,7 +85,6 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     await releaseIt(prepared.plan);
     const names = new Set(prepared.plan.units.flatMap(({ name, workload }) => [name, ...guestsOf(workload)]));
     if (flags.dryRun === true) computer().console.log(`${[...names].join(', ')} can be deployed. Nothing was changed.`);
-    else if (prepared.facts.isPreview !== true) suggestProtection(prepared);
     return prepared.plan;
   });
   const [shortages] = await Promise.all([
@@ -91,15 +92,6 @@ export async function deploy(flags: DeployFlags): Promise<void> {
     sayAddresses(flags, plan),
   ]);
   shortages.forEach(warn);
-}
-
-function suggestProtection({ plan, facts }: Prepared): void {
-  const isIngress = ({ kind }: { readonly kind: string }): boolean => kind === 'Ingress';
-  const isFirstSite = objectsOf(plan).some(isIngress) && !facts.installed.some(isIngress);
-  if (isFirstSite && facts.isProtected !== true && facts.choices.isProtected === undefined)
-    computer().console.error(
-      'If this is production, `shoal compose protect` keeps a slip from dropping its domain or data.',
-    );
 }
 
 /** Deploys what a service depends on, and what a container of it needs. The unit has a seed if its volumes may be new. */
@@ -140,11 +132,12 @@ async function withPrepared<T>(
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint);
   const usualName = objectName(project.name);
-  const [namespace, usualNamespace, usage, commit, checkout] = await Promise.all([
+  const [namespace, usualNamespace, usage, commit, ids, checkout] = await Promise.all([
     namespaceFor(client, project.name),
     client.get(namespaceOf({ namespace: usualName })).catch(() => null),
     usageOf(compose),
     commitIn(compose.directory),
+    checkoutIds(compose.directory),
     compose.read().then(async (active) => checkoutOf(compose, await withAllProfiles(compose, active), flags)),
   ]);
   const isKnownToExist = namespace === usualName && usualNamespace !== null;
@@ -184,26 +177,30 @@ async function withPrepared<T>(
       openReleases(locked, namespace, project.name),
     ]);
     const { installed } = draft.facts;
-    checkStored(compose, installed, project.name, flags);
+    const { isProtected } = draft.facts;
     const before = deployedUnits(store.get());
+    const settled = await settleCheckout({ checkout, ids, facts: draft.facts, releases: store.get() }, flags);
+    // `run` leaves the deployment of its own service as it is, and may get values from --env.
+    const deployed = services.filter((name) => name !== oneOff);
+    if (before.length === 0 && deployed.length > 0) computer().console.error(await filesReadLine(compose, flags));
+    checkStored(compose, installed, project.name, flags);
     const comparison = { usage, plan: draft.plan, installed, before };
-    const isStrict = draft.facts.isProtected === true || Object.keys(storedIn(installed) ?? {}).length > 0;
-    const strictness = { isStrict, unset: flags.unset ?? [] };
+    const { unset = [] } = flags;
     const isWhole = !flags.services?.length;
     const isAffected = ({ name }: Unit): boolean =>
       services.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
     const affected = before.filter(isAffected).map((unit) => withLastFiles(unit, store.get()));
-    checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], strictness, isForRun);
-    // `run` leaves the deployment of its own service as it is, and may get values from --env.
-    const deployed = services.filter((name) => name !== oneOff);
-    checkVanishing(vanishingValues(comparison, deployed), strictness);
-    if (isForRun && isStrict) warnOfVanishing(vanishingValues(comparison, [oneOff]));
+    if (isProtected)
+      checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], unset, isForRun);
+    const vanishing = vanishingValues(comparison, deployed);
+    checkVanishing(isProtected ? vanishing : vanishing.filter(harmsPreview), unset);
+    if (isForRun && isProtected) warnOfVanishing(vanishingValues(comparison, [oneOff]));
     const isFirst = flags.dryRun !== true && before.length === 0 && (!isForRun || draft.facts.closing === 'due');
     const note = isFirst ? await settleNeighbours(locked, namespace, draft.facts) : null;
     if (note !== null) computer().console.error(note);
     const prepared = await prepare(locked, request, draft);
-    if (!isForRun)
-      checkProfiles(stragglersOf(checkout, { before, planned: prepared.plan.units, installed }), isWhole, strictness);
+    if (!isForRun && isProtected)
+      checkProfiles(stragglersOf(checkout, { before, planned: prepared.plan.units, installed }), isWhole, unset);
     return work(locked, prepared, async (chosen) => {
       const plan = { ...chosen, units: chosen.units.map((unit) => withSources(unit, checkout, before)) };
       const newClaims = plan.claims.filter((claim) => findIn(prepared.facts.installed, claim) === undefined);
@@ -220,7 +217,7 @@ async function withPrepared<T>(
         showsAll: isForRun || flags.dryRun === true || !isRoutine,
         isPartial: plan.units.length < prepared.whole.units.length,
       });
-      const choices = isForRun ? prepared.choices : { ...prepared.choices, ...warned };
+      const choices = { ...prepared.choices, ...settled, ...(!isForRun && warned) };
       [...warnings, ...(await keptVolumeWarnings(locked, namespace, newClaims))].forEach(warn);
       const workloads = prepared.plan.units.map(({ workload }) => workload);
       if (flags.dryRun !== true) (await localEdits(locked, namespace, compose.directory, workloads)).forEach(warn);

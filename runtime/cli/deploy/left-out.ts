@@ -1,14 +1,14 @@
-// Stops a deployment that differs only because the deployer lacks a compose file or a profile, or warns of that.
+// Stops a deployment that differs only because the deployer lacks a compose file or a profile.
 
 import { stripVTControlCharacters } from 'node:util';
 import type { LeftOutFile, Straggler } from '../../admin/deploy/sources/left-out.ts';
 import { warn } from '../../admin/deploy-steps/report.ts';
-import type { Strictness } from './vanishing.ts';
 
 /** More would bury the advice. */
 const keysShownMax = 5;
 
-export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: Strictness, isForRun = false): void {
+/** `unset` are the files and profiles that are dropped on purpose. */
+export function checkFiles(found: readonly LeftOutFile[], unset: readonly string[], isForRun = false): void {
   const files = found.filter(({ path }) => !unset.some((each) => each.replace(/^\.\//, '') === path));
   const lines = files.map(({ path, services, keys, isOverruled }) => {
     const more = keys.length > keysShownMax ? ` and ${keys.length - keysShownMax} more` : '';
@@ -20,7 +20,7 @@ export function checkFiles(found: readonly LeftOutFile[], { isStrict, unset }: S
   const isReordered = files.some(({ isOverruled }) => isOverruled);
   const order = isReordered ? ', in the order that `shoal compose history` shows' : '';
   const onPurpose = isReordered ? `To change that on purpose, deploy with ${unsetFlags(names)}.` : toDrop(names);
-  stopOrWarn(lines, isStrict, [
+  refuseSlips(lines, [
     `Name every file with -f, or in COMPOSE_FILE${order}.`,
     isForRun ? 'To run the service as it is deployed, pass -p PROJECT and no -f.' : onPurpose,
   ]);
@@ -34,7 +34,7 @@ const consequences: Record<Straggler['state'], (image: string) => string> = {
 };
 
 /** A deployment that names its services leaves the others out on purpose, so `isWhole` is false for it. */
-export function checkProfiles(found: readonly Straggler[], isWhole: boolean, { isStrict, unset }: Strictness): void {
+export function checkProfiles(found: readonly Straggler[], isWhole: boolean, unset: readonly string[]): void {
   const textOf = ({ service, state, image }: Straggler): string => `${service} ${consequences[state](image)}`;
   const isSlip = ({ profiles }: Straggler): boolean =>
     isWhole && profiles.length > 0 && !profiles.some((each) => unset.includes(each));
@@ -45,16 +45,15 @@ export function checkProfiles(found: readonly Straggler[], isWhole: boolean, { i
     (each) => `the profile ${each.profiles[0]} was deployed, but is left out here, so ${textOf(each)}`,
   );
   const names = slips.flatMap(({ profiles }) => profiles.slice(0, 1));
-  stopOrWarn(lines, isStrict, ['Name every profile with --profile, or in COMPOSE_PROFILES.', toDrop(names)]);
+  refuseSlips(lines, ['Name every profile with --profile, or in COMPOSE_PROFILES.', toDrop(names)]);
 }
 
 const unsetFlags = (names: readonly string[]): string => [...new Set(names)].map((name) => `--unset ${name}`).join(' ');
 
 const toDrop = (names: readonly string[]): string => `To drop one on purpose, deploy with ${unsetFlags(names)}.`;
 
-function stopOrWarn(lines: readonly string[], isStrict: boolean, advice: readonly string[]): void {
+function refuseSlips(lines: readonly string[], advice: readonly string[]): void {
   if (lines.length === 0) return;
-  if (!isStrict) return lines.map(stripVTControlCharacters).forEach(warn);
   const message = [
     'nothing was changed, because this is not the whole project:',
     ...lines.map((line) => `  ${line}`),

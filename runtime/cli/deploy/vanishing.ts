@@ -1,14 +1,7 @@
-// Stops a deployment that would drop a value only because the deployer lacks its variable, or warns of that.
+// Stops a deployment that would drop a value only because the deployer lacks its variable.
 
 import type { Vanishing } from '../../admin/deploy/variables/vanishing.ts';
 import { warn } from '../../admin/deploy-steps/report.ts';
-
-export interface Strictness {
-  /** Every vanishing value stops the deployment. */
-  readonly isStrict: boolean;
-  /** The variables, files and profiles that are dropped on purpose. */
-  readonly unset: readonly string[];
-}
 
 const consequences: Record<Vanishing['effect'], (services: string) => string> = {
   blank: (services) => `is not set here, so ${services} would get an empty value`,
@@ -17,11 +10,12 @@ const consequences: Record<Vanishing['effect'], (services: string) => string> = 
   file: (services) => `is in no env_file here, so ${services} would lose that value`,
 };
 
-export function checkVanishing(found: readonly Vanishing[], { isStrict, unset }: Strictness): void {
-  const unintended = found.filter(({ variable }) => !unset.includes(variable));
-  const stops = ({ effect }: Vanishing): boolean => isStrict || effect === 'blank' || effect === 'password';
-  describe(unintended.filter((each) => !stops(each))).forEach(warn);
-  const stopping = unintended.filter(stops);
+/** A preview may fall back on the file's defaults, but not lose its password or get an empty value. */
+export const harmsPreview = ({ effect }: Vanishing): boolean => effect === 'blank' || effect === 'password';
+
+/** `unset` are the variables that are dropped on purpose. */
+export function checkVanishing(found: readonly Vanishing[], unset: readonly string[]): void {
+  const stopping = found.filter(({ variable }) => !unset.includes(variable));
   if (stopping.length === 0) return;
   const names = [...new Set(stopping.map(({ variable }) => variable))];
   throw new Error(

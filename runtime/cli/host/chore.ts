@@ -44,7 +44,10 @@ export function settleTarget(command: Command): void {
 
 function commonChoice(kubeconfig: string | undefined): { name: string; path: string } | null {
   try {
-    const { context } = chooseContext(kubeconfig === undefined ? {} : { kubeconfig }, () => undefined);
+    const { context } = chooseContext(
+      { onlyReads: true, ...(kubeconfig !== undefined && { kubeconfig }) },
+      () => undefined,
+    );
     return { name: clusterNameOf(context.name), path: context.cluster.path };
   } catch {
     // There is no cluster yet, or no single one.

@@ -78,6 +78,7 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
   const { compose, shoal, write, dir } = projectFolder(host, stage.kubeconfig, `${project}/${project}`, command);
   const starts = new Set<string>(),
     everything = ['--profile', 'tools'];
+  const confirm = ['--confirm', project];
 
   /** By the guide. The copy that stays with Compose only stops. */
   async function move({ kind }: Step): Promise<void> {
@@ -87,7 +88,7 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
     await shoal.ok(...everything, 'stop');
     await compose.ok('create', '--remove-orphans');
     await shoal.ok('data', 'export', '--yes');
-    await shoal.ok(...everything, 'down');
+    await shoal.ok(...everything, 'down', ...confirm);
   }
 
   async function take(step: Step, index: number, names: readonly string[]): Promise<Observations> {
@@ -102,8 +103,10 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
     if (kind === 'move in' || kind === 'move out') await move(step);
     for (const words of step.commands) {
       // These edits leave unnamed volumes behind. No other step may need consent.
-      const consent = /rename|moved mount|scale|remove/.test(kind) ? ['--yes'] : [];
-      const args = isInCluster && words.includes('up') ? [...words, '--timeout=150s', ...consent] : words;
+      const consent = /rename|moved mount|scale|remove/.test(kind) ? ['--yes', ...confirm] : [];
+      const args = [...words];
+      if (isInCluster && words.includes('up')) args.push('--timeout=150s', ...consent);
+      if (isInCluster && words.includes('down')) args.push(...confirm);
       if (isInCluster && interruption) await interrupt(shoal, args, interruption.outputs, interruption.signal);
       const output = await (isInCluster ? shoal : compose).ok(...args);
       // Compose prints a build to the standard output too.
@@ -122,7 +125,7 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
   }
 
   const down = [...everything, 'down', '-v', '-t', '1', '--remove-orphans'];
-  return { take, remove: () => Promise.all([compose.run(down), command && shoal.run(down)]) };
+  return { take, remove: () => Promise.all([compose.run(down), command && shoal.run([...down, ...confirm])]) };
 }
 
 /** Returns the differences that the guide doesn't allow, each at the first step that shows it. */

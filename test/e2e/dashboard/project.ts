@@ -28,9 +28,7 @@ export async function createProject({ api }) {
   await api.json('POST', `${core}/configmaps`, { metadata: { name: 'shoal-deploy' }, data });
 }
 
-export async function protectAndSchedule({ api }) {
-  const annotations = { 'shoal.dev/protected': 'administrator' };
-  await api.json('PATCH', '/api/v1/namespaces/my-blog', { metadata: { annotations } });
+export async function addVariablesAndSchedules({ api }) {
   const stringData = { KEY: 'a', MAIL: 'b', '.imports': '{}' };
   await api.json('POST', '/api/v1/namespaces/my-blog/secrets', {
     metadata: { name: 'shoal-deploy.variables' },

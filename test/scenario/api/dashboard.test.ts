@@ -124,7 +124,6 @@ test("the project page shows only what the user's roles allow, and tolerates a c
     points: null,
     excludedClaims: null,
     schedules: null,
-    protection: 'none',
     variables: null,
   });
   assert.equal(

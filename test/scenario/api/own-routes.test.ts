@@ -72,8 +72,6 @@ const requests = [
     'GET memory/NAMESPACE',
     'GET memory/NAMESPACE/shortages',
     'GET deploy/NAMESPACE',
-    'PUT protection/NAMESPACE',
-    'DELETE protection/NAMESPACE',
     'GET kept-volumes/NAMESPACE',
     'GET points/NAMESPACE',
     ...[

@@ -117,7 +117,7 @@ test('published ports stay open, and no deployment or policy reopens the rest', 
 
     await deploy('shop');
     assert.equal(reached(), [false, false, false]);
-    await succeeds('compose down -v --yes', projectFile('shop'));
+    await succeeds('compose down -v --yes --confirm shop', projectFile('shop'));
     await deploy('shop');
     assert.equal(reached(), [false, false, false]);
     await client.delete(namespaceOf('shop'));

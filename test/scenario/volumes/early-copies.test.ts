@@ -25,7 +25,7 @@ async function rollBack(shop, flags) {
     () => {
       if (call.call === 'precopy') running.push(shop.tagsOf('db'));
     };
-  return { output: await shop.succeeds(`deploy --rollback --data ${flags}`), running };
+  return { output: await shop.succeeds(`deploy --rollback --data --confirm shop ${flags}`), running };
 }
 
 test('the present data is copied before the services stop', () =>
@@ -72,7 +72,7 @@ test('a rollback can be undone although a backup began during that copy', () => 
     await shop.succeeds('deploy', withPhotos(2));
     await shop.sleep(5_000);
     snapshots.callMs = ({ call }) => (call === 'precopy' ? 120_000 : 300);
-    const rollingBack = shop.succeeds('deploy --rollback --data --yes');
+    const rollingBack = shop.succeeds('deploy --rollback --data --yes --confirm shop');
     assert.ok(await shop.cluster.within(60_000, () => runningBackups(state()).length > 0));
     await shop.sleep(100_000);
     const backups = ['shop/data', 'shop/photos'].map((claim) => ({
@@ -86,7 +86,7 @@ test('a rollback can be undone although a backup began during that copy', () => 
     assert.is(shop.tagsOf('db'), '2');
     assert.match(await rollingBack, /Waiting until a backup[^]*Took the restore point/);
     snapshots.callMs = () => 300;
-    await shop.succeeds('deploy --rollback --data --yes');
+    await shop.succeeds('deploy --rollback --data --yes --confirm shop');
     assert.is(shop.tagsOf('db'), '2');
   });
 });

@@ -51,7 +51,7 @@ test('a deployment goes on after a minute, its point outlasts a new epoch, and a
     await shop.remount();
     const { phase, capturedAtMs } = shop.point();
     assert.equal([phase, shop.tagsOf('db')], ['taking', '2']);
-    const output = await shop.succeeds('deploy --rollback --data --yes');
+    const output = await shop.succeeds('deploy --rollback --data --yes --confirm shop');
     assert.match(output, 'Waiting until the restore point');
     assert.match(output, 'of the present data. It is copied in the background');
     assert.equal(shop.calls.slice(0, 4), ['capture', 'finish-snapshot', 'upload', 'restore']);
@@ -59,7 +59,7 @@ test('a deployment goes on after a minute, its point outlasts a new epoch, and a
     assert.is(shop.problem('RestorePointLost'), undefined);
   }));
 
-const rollBack = 'deploy --rollback --data --yes';
+const rollBack = 'deploy --rollback --data --yes --confirm shop';
 
 test('a data rollback starts its services while the undo point is copied, and a second one undoes it', () =>
   withLargeVolume(async (shop) => {
@@ -136,7 +136,7 @@ for (const [title, strike] of Object.entries(losses))
       // The leader may notice a restart before the peer reports it.
       const cause = title === 'its peer restarts' ? /its snapshot was lost|is not ready/ : 'its snapshot was lost';
       assert.match(shop.problem('RestorePointLost'), cause);
-      assert.match(await shop.fails('deploy --rollback --data --yes'), 'has failed or is gone');
+      assert.match(await shop.fails('deploy --rollback --data --yes --confirm shop'), 'has failed or is gone');
     }));
 
 test('a second point reads another copy, and does not hide the loss of the first', () =>

@@ -103,7 +103,7 @@ for (const [tag, call] of [
       assert.not.match(said, 'Stopping the services');
       assert.equal([shop.volume(), shop.tagsOf('web'), shop.tagsOf('db')], [volume, tag, '1']);
       callsTake(shop, {});
-      await shop.succeeds('deploy --rollback --data --yes');
+      await shop.succeeds('deploy --rollback --data --yes --confirm shop');
     }));
 
 test('an automatic rollback copies the present data before it stops the services', () =>
@@ -207,10 +207,10 @@ test('a deployment that is killed at its restore point is what a rollback undoes
   withShop(shopAt(1), async (shop) => {
     await shop.succeeds('deploy', shopAt(2));
     await shop.killedAfter('points/shop/take', 'deploy', shopAt(3));
-    assert.match(await shop.fails('deploy --rollback --data --yes'), 'when release 2 was left');
+    assert.match(await shop.fails('deploy --rollback --data --yes --confirm shop'), 'when release 2 was left');
     await shop.killedAfter(String.raw`releases.*"point\\"`, 'deploy', shopAt(3));
     assert.not.match(await shop.succeeds('deploy --dry-run', shopAt(3)), 'in an earlier attempt');
-    assert.match(await shop.succeeds('deploy --rollback --data --yes'), 'Release 2 runs again');
+    assert.match(await shop.succeeds('deploy --rollback --data --yes --confirm shop'), 'Release 2 runs again');
   }));
 
 test('a required point covers a service without depends_on, but its failure takes no data back', () => {
@@ -227,7 +227,7 @@ test('the status names the site that an abandoned rollback has stopped, before a
     assert.match(await shop.fails('deploy', shopAt('errs'), [cut]), /may be stopped.*`shoal deploy --rollback --data`/);
     assert.match(shop.problem('RollbackUnfinished'), stopped);
     assert.is(shop.problem('DataSetAside'), undefined);
-    await shop.killedAfter('points/shop/open', 'deploy --rollback --data --yes');
+    await shop.killedAfter('points/shop/open', 'deploy --rollback --data --yes --confirm shop');
     await shop.sleep(5_000);
     assert.match(shop.problem('RollbackUnfinished'), stopped);
     assert.match(shop.problem('DataSetAside'), 'was rolled back');
@@ -248,7 +248,7 @@ test('a data rollback waits out a cut of two minutes once it has stopped the ser
 
 test('a data rollback that a longer cut has ended is finished by running it again', () =>
   withShop(shopAt(1), async (shop) => {
-    const line = 'deploy --rollback --data --yes';
+    const line = 'deploy --rollback --data --yes --confirm shop';
     await shop.succeeds('deploy', shopAt(2));
     const volume = shop.volume();
     await shop.fails(line, shopAt(2), [{ kind: 'cut', match: 'points/shop/switch', ms: 900_000 }]);

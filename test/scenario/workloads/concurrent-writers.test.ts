@@ -61,11 +61,11 @@ for (const className of ['replicated', 'local'])
 test('an unmarked volume, stop-first and a larger size each make the service stop first', () =>
   onThree(version(1), async (shop) => {
     const both = await update(shop, version(2, { volumes: [mount('uploads'), mount('data')] }), (_, file) =>
-      shop.succeeds('deploy --yes', file),
+      shop.succeeds('deploy --yes --confirm shop', file),
     );
     assert.equal(both.seen, stopFirst);
     assert.match(both.said, "concurrent_writers has no effect, because it isn't set for /data");
-    const accepted = (_, file) => shop.succeeds('deploy --yes', file);
+    const accepted = (_, file) => shop.succeeds('deploy --yes --confirm shop', file);
     const ordered = version(3, { deploy: { update_config: { order: 'stop-first' } } });
     assert.equal((await update(shop, ordered, accepted)).seen, stopFirst);
     assert.equal((await update(shop, version(4, { size: '32Mi' }))).seen, stopFirst);
@@ -120,7 +120,7 @@ test('without room on the node, the old pod also stops first for one that has an
     const file = reserving(2, '1.2');
     file.services.web.volumes.push(mount('previews'));
     file.volumes.previews = { ...file.volumes.uploads, name: 'shop_previews' };
-    assert.equal((await update(shop, file, () => shop.succeeds('deploy --yes', file))).seen, stopFirst);
+    assert.equal((await update(shop, file, () => shop.succeeds('deploy --yes --confirm shop', file))).seen, stopFirst);
   }));
 
 test('a mark that is no boolean is refused', () =>

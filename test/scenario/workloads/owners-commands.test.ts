@@ -25,7 +25,7 @@ test('`down -v` names the volumes of mounted folders, which it keeps', () => {
     'x-shoal': { kind: 'data', class: 'local' },
   };
   return withShop(shopAt(1, { volumes: [uploads] }), async (shop) => {
-    const output = await shop.succeeds('compose down -v');
+    const output = await shop.succeeds('compose down -v --confirm shop');
     assert.match(output, /volume data: deleted\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/);
   });
 });

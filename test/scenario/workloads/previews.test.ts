@@ -129,22 +129,21 @@ test("a deployment beyond a preview's limits names the limit, and succeeds once 
     assert.match(await holder.fails(deployLine, manyFiles), /at most 16 MiB/);
   }));
 
-test("a preview's deleted volume is kept only if an administrator has protected it", () =>
+test("a preview's deleted volume is kept only if an administrator keeps it", () =>
   withPreviews(async ({ shop, holder }) => {
     const file = previewFile('shop-pr-1');
     const own = 'compose -p shop-pr-1';
     await holder.succeeds(openLine);
     await holder.succeeds(deployLine, file);
-    await holder.succeeds(`${own} protect`);
-    assert.not.match(await holder.succeeds(`${own} down -v --confirm shop-pr-1`), 'undelete');
-    await holder.succeeds(`${own} unprotect --confirm shop-pr-1`);
+    assert.not.match(await holder.succeeds(`${own} down -v`), 'undelete');
     await holder.succeeds(deployLine, file);
-    await shop.succeeds(`${own} protect`);
+    await shop.succeeds('preview keep shop-pr-1');
+    assert.match(await holder.fails(`${own} down -v`), 'shop-pr-1 is protected');
     await holder.succeeds(`${own} down -v --confirm shop-pr-1`);
     assert.match(await holder.succeeds(`${own} data undelete`), 'volume data: back');
   }));
 
-test("a holder's command of release 0.10.0 can neither end an administrator's protection nor destroy a volume", () =>
+test("a holder's command of release 0.10.0 can neither end the protection nor destroy a volume", () =>
   withPreviews(async ({ shop, holder }) => {
     const { cluster } = shop;
     const namespace = 'shop-pr-1';
@@ -154,12 +153,10 @@ test("a holder's command of release 0.10.0 can neither end an administrator's pr
     const removeClaim = () => cluster.client.delete(claim());
     await holder.succeeds(openLine);
     await holder.succeeds(deployLine, previewFile(namespace));
-    await holder.succeeds(`compose -p ${namespace} protect`);
-    await holder.does(unprotect);
-
-    await shop.succeeds(`compose -p ${namespace} protect`);
+    await holder.does(() => remember(cluster.client, namespace, { isProtected: true }));
+    await shop.succeeds(`preview keep ${namespace}`);
     const refusal = await holder.does(unprotect).catch((error) => error);
-    assert.match(refusal?.message, `an administrator has protected ${namespace}, so only one can end that`);
+    assert.match(refusal?.message, `${namespace} stays protected`);
     await holder.does(() => remember(cluster.client, namespace, { warned: [1] }));
     await unprotect();
 
@@ -172,15 +169,22 @@ test("a holder's command of release 0.10.0 can neither end an administrator's pr
     assert.is(claim().spec.volumeName, volumeName);
   }));
 
-test('a preview expires by the time that has passed, unless an administrator has protected it', () =>
+test('a preview expires by the time that has passed, unless an administrator keeps it', () =>
   withPreviews(async ({ shop, holder, namespaces }) => {
     await shop.cluster.client.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop-pr-manual' } });
     for (const name of ['shop-pr-1', 'shop-pr-2']) await holder.succeeds(`preview open ${name}`);
-    assert.match(await holder.succeeds('compose -p shop-pr-1 protect'), /only an administrator can change whether/);
-    assert.match(await shop.succeeds('compose -p shop-pr-2 protect'), /no longer expires/);
-    await holder.succeeds('compose -p shop-pr-2 protect');
-    assert.match(await holder.fails('compose -p shop-pr-2 unprotect --confirm shop-pr-2'), /only one can end that/);
-    assert.match(await holder.fails('preview close shop-pr-2'), /an administrator has protected shop-pr-2/);
+    assert.match(await holder.fails('preview keep shop-pr-1'), /only an administrator can change whether/);
+    assert.match(await shop.fails('preview keep shop'), /there is no open preview shop;/);
+    assert.match(await shop.succeeds('preview keep shop-pr-2'), /no longer expires/);
+    assert.match(await holder.fails('preview keep shop-pr-2 --off'), /only an administrator can change whether/);
+    assert.match(await holder.fails('preview close shop-pr-2'), /an administrator keeps shop-pr-2/);
+    // That is how release 0.11.0 kept one.
+    const annotations = { 'shoal.dev/protected': 'administrator' };
+    await shop.cluster.client.patch(get(shop.cluster.state(), 'core/namespaces//shop-pr-1'), {
+      metadata: { annotations },
+    });
+    assert.match(await holder.fails('preview close shop-pr-1'), /an administrator keeps shop-pr-1/);
+    assert.match(await shop.succeeds('preview keep shop-pr-1 --off'), /expires in about/);
     shop.cluster.advanceWallClocks(30 * 86_400_000);
     await shop.sleep(400_000);
     await holder.succeeds('preview open shop-pr-1');

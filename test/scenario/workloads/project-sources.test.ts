@@ -1,6 +1,6 @@
 // Deployers whose folders differ: in their compose files, their profiles and their env files.
 
-import { renameSync, rmSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { needingCompose } from '../../e2e/compose/desk.ts';
@@ -11,18 +11,44 @@ const variables = { SIGNING_KEY: 'first-key' };
 const debugging = shopFile.replace('DATABASE:', "DEBUG: 'true'\n      DATABASE:");
 const production = "services:\n  web:\n    environment: [DEBUG=false, 'WORKERS=8']\n";
 
-withCompose('a compose file that is left out stops a protected project if that changes the result', () =>
+withCompose('another folder with the same name needs consent to take a project over', () =>
+  withTeamShop({ variables }, async (shop) => {
+    const deployFrom = (folder, file) => {
+      mkdirSync(`${shop.dir}/${folder}`, { recursive: true });
+      shop.write(`${folder}/compose.yaml`, file);
+      shop.write(`${folder}/.env`, 'SIGNING_KEY=another-key\n');
+      return `deploy -f ${shop.dir}/${folder}/compose.yaml`;
+    };
+    await shop.succeedsAsTyped(deployFrom('colleague', shopFile.replace(':-1}', ':-2}')));
+    const blog = deployFrom('blog', shopFile.replace('shop/web', 'shop/blog'));
+    assert.match(
+      await shop.failsAsTyped(`${blog} --yes`),
+      /web would run shop\/blog:1 instead of shop\/web:2\n.* -p\n.*--confirm shop/,
+    );
+    assert.match(await shop.succeedsAsTyped(`${blog} --dry-run`), 'warning: this folder may hold another project');
+    assert.is(shop.tagsOf('web'), '2');
+    await shop.succeedsAsTyped(`${blog} --confirm shop`);
+    await shop.succeedsAsTyped(blog);
+    assert.match(await shop.fails('deploy'), 'may hold another project');
+
+    shop.write('compose.yaml', 'services: {web: {image: shop/web:1, expose: [80], env_file: web.env}}');
+    shop.write('web.env', '');
+    shop.write('more.yaml', 'services: {web: {restart: always}}');
+    const first = await shop.succeeds(`deploy -f ${shop.dir}/more.yaml -p shop-two --dry-run`);
+    assert.match(first, 'Read compose.yaml, more.yaml, .env, web.env.');
+    // Release 0.11.0's command protects a project only if it finds this.
+    assert.is(JSON.parse(shop.object('core/configmaps', 'shoal-deploy.choices').data.choices).isProtected, true);
+  }),
+);
+
+withCompose('a compose file that is left out stops a deployment if that changes the result', () =>
   withTeamShop({ file: debugging, variables, files: { 'production.yaml': production } }, async (shop) => {
     const whole = `deploy -f ${shop.dir}/production.yaml`;
     await shop.succeeds(whole);
     const [{ files, user }] = JSON.parse(await shop.succeeds('compose history -o json')).releases;
     assert.equal([files, user], [['compose.yaml', 'production.yaml'], 'admin']);
     assert.match(await shop.succeeds('compose history'), 'Release 2 was made from compose.yaml, production.yaml.');
-    assert.match(
-      await shop.succeeds('deploy --dry-run'),
-      /warning: the file production.yaml .* services.web.environment.DEBUG/,
-    );
-    await shop.succeeds('compose protect');
+    assert.match(await shop.fails('deploy --dry-run'), /the file production.yaml .* services.web.environment.DEBUG/);
     assert.match(await shop.fails('deploy --yes --confirm shop'), /not the whole project[^]*--unset production.yaml/);
     await shop.succeeds('deploy db');
     await shop.succeeds('compose down -v --confirm shop');
@@ -48,34 +74,30 @@ withCompose('a compose file that is left out stops a protected project if that c
   }),
 );
 
-withCompose(
-  'files in another order stop a protected project if that changes the result, and `run` checks them too',
-  () => {
-    const files = { 'production.yaml': production, 'more.yaml': 'services: {web: {environment: [THEME=dark]}}\n' };
-    return withTeamShop({ file: debugging, variables, files }, async (shop) => {
-      const flagsOf = (...names) => names.map((name) => `-f ${shop.dir}/${name}.yaml`).join(' ');
-      await shop.succeeds(`deploy ${flagsOf('production', 'more')}`);
-      await shop.succeeds('compose protect');
-      await shop.succeeds(`deploy --dry-run ${flagsOf('more', 'production')}`);
-      shop.write('more.yaml', 'services: {web: {environment: [WORKERS=1]}}\n');
-      const swapped = `deploy ${flagsOf('more', 'production')}`;
-      assert.match(
-        await shop.fails(swapped),
-        /more.yaml comes earlier .* services.web.environment.WORKERS\n.*in the order/,
-      );
-      await shop.succeeds(`${swapped} --unset more.yaml`);
-      assert.is(shop.environmentOf('web').WORKERS, '8');
+withCompose('files in another order stop a deployment if that changes the result, and `run` checks them too', () => {
+  const files = { 'production.yaml': production, 'more.yaml': 'services: {web: {environment: [THEME=dark]}}\n' };
+  return withTeamShop({ file: debugging, variables, files }, async (shop) => {
+    const flagsOf = (...names) => names.map((name) => `-f ${shop.dir}/${name}.yaml`).join(' ');
+    await shop.succeeds(`deploy ${flagsOf('production', 'more')}`);
+    await shop.succeeds(`deploy --dry-run ${flagsOf('more', 'production')}`);
+    shop.write('more.yaml', 'services: {web: {environment: [WORKERS=1]}}\n');
+    const swapped = `deploy ${flagsOf('more', 'production')}`;
+    assert.match(
+      await shop.fails(swapped),
+      /more.yaml comes earlier .* services.web.environment.WORKERS\n.*in the order/,
+    );
+    await shop.succeeds(`${swapped} --unset more.yaml`);
+    assert.is(shop.environmentOf('web').WORKERS, '8');
 
-      assert.match(
-        await shop.fails('compose run -d web true'),
-        /production.yaml was deployed, but is left out[^]*pass -p PROJECT/,
-      );
-      shop.useVariables({});
-      const said = await shop.succeeds(`compose ${flagsOf('more', 'production')} run -d web true`);
-      assert.match(said, 'warning: SIGNING_KEY had a value, but is not set here');
-    });
-  },
-);
+    assert.match(
+      await shop.fails('compose run -d web true'),
+      /production.yaml was deployed, but is left out[^]*pass -p PROJECT/,
+    );
+    shop.useVariables({});
+    const said = await shop.succeeds(`compose ${flagsOf('more', 'production')} run -d web true`);
+    assert.match(said, 'warning: SIGNING_KEY had a value, but is not set here');
+  });
+});
 
 withCompose('an env file that has drifted from its import is named, in both directions', () => {
   const file = shopFile.replace('expose: [80]', 'expose: [80]\n    env_file: [.env, public.env]');

@@ -11,7 +11,7 @@ const withCompose = needingCompose(test);
 const variables = { SIGNING_KEY: 'first-key', DB_PASSWORD: 'hunter2', LOGIN: 'ada:sesame' };
 const without = (name) => Object.fromEntries(Object.entries(variables).filter(([each]) => each !== name));
 
-withCompose('a missing variable stops a deployment that would blank a value or open a site', () =>
+withCompose('a missing variable stops a deployment that would blank a value, replace it or open a site', () =>
   withTeamShop({ variables }, async (shop) => {
     shop.useVariables(without('SIGNING_KEY'));
     for (const line of ['deploy', 'deploy --yes', 'deploy --dry-run'])
@@ -22,8 +22,8 @@ withCompose('a missing variable stops a deployment that would blank a value or o
     shop.useVariables(without('LOGIN'));
     assert.match(await shop.fails('deploy'), /LOGIN had a value.*lose its password/);
     shop.useVariables(without('DB_PASSWORD'));
-    const plan = await shop.succeeds('deploy --dry-run');
-    assert.match(plan, /warning: DB_PASSWORD had a value, but is not set here, so db, web would lose that value/);
+    assert.match(await shop.fails('deploy'), /DB_PASSWORD had a value, but is not set here, so db, web would lose/);
+    const plan = await shop.succeeds('deploy --dry-run --unset DB_PASSWORD');
     assert.match(plan, /web restarts\n +changed variables: DATABASE\n/);
     assert.not.match(plan, /hunter2/);
 
@@ -34,9 +34,8 @@ withCompose('a missing variable stops a deployment that would blank a value or o
   }),
 );
 
-withCompose('a protected project still misses its values after `down -v`', () =>
+withCompose('a project still misses its values after `down -v`', () =>
   withTeamShop({ variables }, async (shop) => {
-    await shop.succeeds('compose protect');
     await shop.succeeds('compose down -v --confirm shop');
     await shop.succeeds('compose data undelete');
     shop.useVariables({});
@@ -54,7 +53,7 @@ withCompose('without a record of its variables, a release is judged by its value
       await shop.send('DELETE', `/api/v1/namespaces/shop/secrets/${name}`);
     shop.useVariables({});
     const refusal = await shop.fails('deploy');
-    for (const text of [/SIGNING_KEY had a value/, /LOGIN had a value/, /warning: DB_PASSWORD had a value/])
+    for (const text of [/SIGNING_KEY had a value/, /LOGIN had a value/, /DB_PASSWORD had a value/])
       assert.match(refusal, text);
     shop.useVariables(variables);
     assert.match(await shop.succeeds('deploy'), /web is unchanged/);
@@ -69,10 +68,10 @@ withCompose('a variable that an env_file uses or lacks is missed too', () => {
     shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\n');
     const refusal = await shop.fails('deploy');
     assert.match(refusal, /MAIL_PASSWORD had a value, but is not set here/);
-    assert.match(refusal, /warning: THEME had a value, but is in no env_file here/);
+    assert.match(refusal, /THEME had a value, but is in no env_file here/);
 
     shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\nWORKERS=10\n');
-    await shop.succeeds('deploy --unset MAIL_PASSWORD');
+    await shop.succeeds('deploy --unset MAIL_PASSWORD --unset THEME');
     shop.write('web.env', 'MAIL=smtp://${MAIL_PASSWORD}@mail\nWORKERS=1\n');
     await shop.succeeds('deploy --dry-run');
   });

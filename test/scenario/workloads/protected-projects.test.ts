@@ -1,4 +1,4 @@
-// What a protected project asks for, and how its deleted volumes come back.
+// What a project asks for, and how its deleted volumes come back.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -16,17 +16,14 @@ const worker = { image: 'shop/worker:1', expose: ['80'] };
 const production = composeFile({ web: web({ password: 'ada:sesame' }), worker });
 const preview = composeFile({ web: web({ domain: 'web.preview.example.com' }), worker });
 
-test("dropping a protected project's domain, password or service needs its name", () =>
+test("dropping a project's domain, password or service needs its name", () =>
   withShop(production, async (shop) => {
     assert.match(await shop.declines('deploy', preview), /the domain web.example.com would no longer be served/);
-    assert.match(await shop.succeeds('compose -p shpo protect'), "The project shpo didn't exist");
-    assert.not.match(await shop.succeeds('compose protect'), "didn't exist");
     for (const [line, file, loss] of [
       ['deploy --yes', preview, 'the domain web.example.com would no longer be served'],
       ['deploy', composeFile({ web: web(), worker }), 'web.example.com would no longer ask for a password'],
       ['deploy --prune', composeFile({ web: production.services.web }), 'the service worker would be removed'],
       ['compose down --yes', production, 'the service db would be removed'],
-      ['compose unprotect', production, 'its protection would end'],
     ])
       assert.match(await shop.fails(line, file), RegExp(`shop is protected, and:[^]*${loss}[^]*--confirm shop`));
     assert.match(await shop.fails('deploy --confirm staging', preview), /this is the project shop/);
@@ -37,14 +34,11 @@ test("dropping a protected project's domain, password or service needs its name"
     for (const line of ['deploy --rollback', 'deploy --rollback --to 1 --yes'])
       assert.match(await shop.fails(line), /web.preview.example.com would no longer be served/);
     await shop.succeeds('deploy --rollback --confirm shop');
-    await shop.succeeds('compose unprotect --confirm shop');
-    await shop.succeeds('deploy', preview);
   }));
 
-test('volumes that `down -v` removes from a protected project come back, but never over newer ones', () =>
+test('volumes that `down -v` removes from a project come back, but never over newer ones', () =>
   withShop(composeFile({}), async (shop) => {
     const first = shop.volume();
-    await shop.succeeds('compose protect');
     assert.match(await shop.succeeds('compose down -v --confirm shop'), /`shoal compose data undelete` brings it back/);
     assert.match(await shop.succeeds('deploy'), /old data of data, deleted at .* up to 24 h more.*undelete --at /);
     const second = shop.volume();
@@ -63,11 +57,10 @@ test('volumes that `down -v` removes from a protected project come back, but nev
     assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
   }));
 
-test('a restore changes neither the protection nor the list of deleted volumes', () =>
+test("a restore doesn't change the list of deleted volumes", () =>
   withShop(composeFile({}), async (shop) => {
     const first = shop.volume();
     await shop.succeeds(backUp);
-    await shop.succeeds('compose protect');
     await shop.succeeds('compose down -v --confirm shop');
     await shop.succeeds(restore);
     const [at] = /--at [\dTZ:-]+/.exec(await shop.fails('compose data undelete'));
@@ -76,10 +69,6 @@ test('a restore changes neither the protection nor the list of deleted volumes',
     await shop.succeeds('compose down -v --confirm shop');
     await shop.succeeds(`compose data undelete ${at}`);
     assert.is(shop.volume(), first);
-
-    await shop.succeeds('compose unprotect --confirm shop');
-    await shop.succeeds(restore);
-    await shop.succeeds('compose down');
   }));
 
 test('a release that a restore has dropped keeps its number', () =>
@@ -95,10 +84,9 @@ test('a release that a restore has dropped keeps its number', () =>
     );
   }));
 
-test("deleting a protected project's namespace frees its volumes at once", () =>
+test("deleting a project's namespace frees its volumes at once", () =>
   withShop(composeFile({}), async (shop) => {
     const key = `core/persistentvolumes//${shop.volume()}`;
-    await shop.succeeds('compose protect');
     await shop.cluster.client.delete(get(shop.cluster.state(), 'core/namespaces//shop'));
     assert.ok(await shop.cluster.within(120_000, () => get(shop.cluster.state(), key) === null));
   }));
@@ -106,18 +94,15 @@ test("deleting a protected project's namespace frees its volumes at once", () =>
 test('a restored cluster has no kept volumes, because no backup has their contents', () =>
   withShop(composeFile({}), async (shop) => {
     const key = `core/persistentvolumes//${shop.volume()}`;
-    await shop.succeeds('compose protect');
     await shop.succeeds('compose down -v --confirm shop');
     const sources = { contents: { repository: {}, claims: [] }, allowsEmpty: false };
     assert.equal([...restoredClaims(shop.cluster.state(), sources, assert.unreachable)], [[key, null]]);
   }));
 
-test('the protection and the deletions that release 0.10.0 recorded still count', () =>
+test('the deletions that release 0.10.0 recorded still count', () =>
   withShop(composeFile({}), async (shop) => {
     const { client } = shop.cluster;
     const claim = get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data');
-    await remember(client, 'shop', { isProtected: true });
-    assert.match(await shop.fails('compose down -v'), 'shop is protected');
     await shop.succeeds('compose down --confirm shop');
     await client.patch(claim, { metadata: { annotations: { 'shoal.dev/keep-volume': 'true' } } });
     await client.delete(claim);
@@ -142,7 +127,6 @@ test('an undelete names the volumes that the other half of an interrupted `down 
   file.services.db.volumes.push({ type: 'volume', source: 'files', target: '/files' });
   file.volumes.files = { ...file.volumes.data, name: 'shop_files' };
   return withShop(file, async (shop) => {
-    await shop.succeeds('compose protect');
     await shop.killedAfter('DELETE .*/persistentvolumeclaims/data', 'compose down -v --confirm shop');
     await shop.sleep(5_000);
     await shop.succeeds('compose down -v --confirm shop');
@@ -162,7 +146,6 @@ test('a volume whose deletion has not finished is not called back', () =>
         const body = JSON.stringify({ metadata: { finalizers } });
         shop.cluster.deliver(1, { method: 'PATCH', path, contentType, body }, { answer, broken });
       });
-    await shop.succeeds('compose protect');
     await holdWith(['kubernetes.io/pvc-protection', 'example.com/hold']);
     assert.match(await shop.fails('compose down -v --confirm shop'), /data is not deleted yet/);
     assert.match(await shop.fails('compose data undelete'), /data is still being deleted/);

@@ -57,7 +57,7 @@ test('a schedule belongs to its release, and its outcome and output are one comm
     assert.is(cronJob(shop), null);
     await shop.succeeds('deploy --rollback');
     assert.ok(cronJob(shop));
-    await shop.succeeds('compose down');
+    await shop.succeeds('compose down --confirm shop');
     await until(shop, () => cronJob(shop) === null && runs(shop).length === 0);
   });
 });
@@ -102,14 +102,14 @@ test('a rollback of the data stops the run in progress, and none starts until it
   return withShop(version(1), async (shop) => {
     await shop.succeeds('deploy', version(2));
     await until(shop, () => running(shop).length === 1);
-    await shop.killedOnSaying('^Stopping the services', 'deploy --rollback --data --yes');
+    await shop.killedOnSaying('^Stopping the services', 'deploy --rollback --data --yes --confirm shop');
     await shop.sleep(70_000);
     assert.equal(runs(shop), []);
     assert.match(
       await shop.succeeds('compose schedules'),
       /No run of web-report starts, because .* (restored|rollback)/,
     );
-    await shop.succeeds('deploy --rollback --data --yes');
+    await shop.succeeds('deploy --rollback --data --yes --confirm shop');
     await until(shop, () => running(shop).length === 1);
     assert.match(running(shop)[0].spec.containers[0].image, 'web:1');
   });

@@ -56,7 +56,7 @@ withCompose('stored variables serve a deployer who has none, and count more than
     await shop.succeeds('compose env rm DB_PASSWORD');
     await shop.succeeds('deploy --unset TAG');
     assert.is(shop.environmentOf('db').PASSWORD, 'example');
-    await shop.succeeds('compose down -v');
+    await shop.succeeds('compose down -v --confirm shop');
     assert.is(await shop.succeeds('compose env ls --values'), 'SIGNING_KEY="first-key"');
   });
 });
@@ -167,11 +167,11 @@ withCompose('a data rollback warns of a password that the data may hold', () =>
     await shop.succeeds('compose env set DB_PASSWORD=rotated');
     await shop.succeeds('deploy');
     assert.match(
-      await shop.succeeds('deploy --rollback --data --yes'),
+      await shop.succeeds('deploy --rollback --data --yes --confirm shop'),
       /warning: if the data itself holds a password from DB_PASSWORD/,
     );
     assert.equal([shop.tagsOf('db'), shop.environmentOf('db').PASSWORD], ['1', 'rotated']);
-    await shop.succeeds('deploy --rollback --data --yes');
+    await shop.succeeds('deploy --rollback --data --yes --confirm shop');
     assert.is(shop.tagsOf('db'), '2');
   }),
 );

@@ -69,6 +69,8 @@ export async function withTeamShop({ file = shopFile, variables, files = {} }, p
       succeeds: (line, answer) => shop.succeeds(inFolder(line), realCompose, [], answer),
       succeedsWith: (name, line) => shop.succeeds(`${line} -f ${dir}/${name}`, realCompose),
       fails: (line, answer) => shop.fails(inFolder(line), realCompose, [], answer),
+      succeedsAsTyped: (line) => shop.succeeds(line, realCompose),
+      failsAsTyped: (line) => shop.fails(line, realCompose),
       killedAfter: (match, line) => shop.killedAfter(match, inFolder(line), realCompose),
     };
   }

@@ -25,6 +25,6 @@ export async function undoBadMigration(site, chore) {
   say(said);
   assert.match(said, 'shoal deploy --rollback --data');
   assert.match(await site.request('GET').catch(String), 'error: 503', 'the migration did no harm');
-  await chore('shoal deploy --rollback --data --prune --yes');
+  await chore('shoal deploy --rollback --data --prune --yes --confirm guestbook');
   site.isVisited = true;
 }

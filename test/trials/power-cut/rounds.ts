@@ -54,7 +54,7 @@ export const rounds = {
   },
   async import({ site, withCut }) {
     site.expected = { ...site.expected, data: await site.newPage('files'), notes: [] };
-    await withCut('shoal compose data import data ./files --yes');
+    await withCut('shoal compose data import data ./files --yes --confirm site');
   },
   backup: ({ site, withCut }) => backUpAndRestore(site, withCut, site.type),
   restore: ({ site, withCut }) => backUpAndRestore(site, site.type, withCut),

@@ -38,7 +38,6 @@ export async function pipeline(team) {
   assert.match(await deployInCi(team, { code: 1 }), 'SIGNING_KEY had a value');
   await type('shoal compose env import');
   await type('shoal compose env set DEPLOY_KEY', { input: sshKey });
-  await type('shoal compose protect');
   await deployInCi(team);
   assert.is(await page('/release.php'), '2 first-key');
   assert.is(await type(`shoal compose exec -T api sh -c 'echo "$DEPLOY_KEY."' 2>/dev/null`), `${sshKey}.`);

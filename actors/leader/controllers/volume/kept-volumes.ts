@@ -1,4 +1,4 @@
-// Keeps the volume of a deleted claim for a day if the claim asked for that or an administrator has protected its project,
+// Keeps the volume of a deleted claim for a day if the claim asked for that or its project is protected,
 // and gives it to a claim that wants it back.
 
 import { splitKey } from '../../../../cluster/ids.ts';
@@ -20,7 +20,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluste
 import { updateOp } from '../../../../cluster/objects/objects.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
-import { isProtectedByAdministrator } from '../../../../cluster/state/projects/protection.ts';
+import { isProtected } from '../../../../cluster/state/projects/protection.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
@@ -35,7 +35,7 @@ const policyPath = 'spec.persistentVolumeReclaimPolicy';
 /** The write that must come before a deleted claim goes. Null if it needs none. */
 export function keepVolumeOp(state: State, claim: PersistentVolumeClaim): Op | null {
   const { annotations, namespace = '', uid, deletionTimestamp } = claim.metadata;
-  const isGuarded = isOfProject(claim) && isProtectedByAdministrator(state, namespace);
+  const isGuarded = isOfProject(claim) && isProtected(state, namespace);
   if (annotations?.[keepVolumeAnnotation] !== 'true' && !isGuarded) return null;
   const volume = get<PersistentVolume>(state, volumeKey(claim.spec.volumeName ?? ''));
   if (volume === null || volume.spec.claimRef?.uid !== uid || keepingOf(volume) !== null) return null;

@@ -30,7 +30,6 @@ import type { BackupRecord } from '../../../../cluster/objects/records/backups/b
 import { pointRecordOf, pointSummaries } from '../../../../cluster/state/backups/restore-points.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
-import { protectorIn } from '../../../../cluster/state/projects/protection.ts';
 import { schedulesOf } from './schedules.ts';
 import type { MayList } from './workloads.ts';
 import { describeReleaseEvent } from '../../../../cluster/objects/records/projects/release-events.ts';
@@ -149,13 +148,12 @@ export function projectSettings(
   namespace: string,
   mayList: MayList,
   nowMs: number,
-): Pick<ProjectDetails, 'schedules' | 'protection' | 'variables'> {
+): Pick<ProjectDetails, 'schedules' | 'variables'> {
   const stored = get(state, objectKey(resources.secrets, namespace, 'shoal-deploy.variables'));
   // A key with a dot is a note of the command's, not a variable.
   const names = Object.keys(fieldsOf(at(stored, 'data'))).filter((key) => !key.startsWith('.'));
   return {
     schedules: mayList(resources.cronJobs, namespace) ? schedulesOf(state, namespace, nowMs) : null,
-    protection: protectorIn(state, namespace) ?? 'none',
     variables: mayList(resources.secrets, namespace) ? names.length : null,
   };
 }

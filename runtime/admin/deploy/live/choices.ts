@@ -24,10 +24,28 @@ export interface Choices {
   readonly editsSeenMs?: Readonly<Record<string, number>>;
   /** Hashes of the last deployment's warnings about the file. */
   readonly warned?: readonly number[] | undefined;
-  /** For the command of 0.10.0, which doesn't know the Namespace's mark. Read it with `protectorOf`. */
+  /** The commands of 0.10.0 and 0.11.0 protect a project only if this is true. */
   readonly isProtected?: boolean | undefined;
+  /** Where the project has been deployed from, oldest first. */
+  readonly checkouts?: readonly CheckoutId[] | undefined;
   /** What `down --volumes` has deleted, oldest first. It isn't written from feature level 11 on. */
   readonly deletions?: readonly { readonly at: string; readonly claims: readonly Manifest[] }[] | undefined;
+}
+
+/** Whoever may view the project can read these, so names are hashed. */
+export type CheckoutId = RepositoryId | FolderId;
+
+export interface RepositoryId {
+  /** Of the owner and name of one of its remotes. */
+  readonly repository: string;
+  /** Of the project's folder, from the repository's root. */
+  readonly path: string;
+}
+
+/** For a folder without Git, or without a remote. */
+interface FolderId {
+  /** Of the computer's name and the folder's path. */
+  readonly folder: string;
 }
 
 const recordIn = (namespace: string): Manifest => ({
@@ -58,6 +76,7 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   published: { ...a.published, ...b.published },
   editsSeenMs: { ...a.editsSeenMs, ...b.editsSeenMs },
   warned: b.warned ?? a.warned,
+  checkouts: b.checkouts ?? a.checkouts,
   isProtected: b.isProtected ?? a.isProtected,
   deletions: b.deletions ?? a.deletions,
 });

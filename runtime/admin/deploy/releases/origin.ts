@@ -22,7 +22,19 @@ export const shortUserName = (user: string | undefined): string | undefined =>
  * checkout.
  */
 export async function commitIn(directory: string): Promise<string | undefined> {
-  const command = ['git', '-C', directory, 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
-  const result = await succeed(command, { timeoutMs: gitMsMax }).catch(() => null);
-  return /^[0-9a-f]{40,64}(-dirty)?$/m.exec(result?.output ?? '')?.[0];
+  const output = await askGit(directory, 'describe', '--always', '--dirty', '--abbrev=40', '--exclude=*');
+  return /^[0-9a-f]{40,64}(-dirty)?$/m.exec(output ?? '')?.[0];
 }
+
+/** Whether the checkout has one of these results of `commitIn`. */
+export async function hasAnyCommit(directory: string, commits: readonly string[]): Promise<boolean> {
+  const ids = commits.flatMap((commit) => /^[0-9a-f]{40,64}/.exec(commit)?.[0] ?? []);
+  return ids.length > 0 && Boolean(await askGit(directory, 'rev-list', '--no-walk', '--ignore-missing', ...ids));
+}
+
+/** Undefined without Git or a checkout. */
+export const askGit = (directory: string, ...args: readonly string[]): Promise<string | undefined> =>
+  succeed(['git', '-C', directory, ...args], { timeoutMs: gitMsMax }).then(
+    ({ output }) => output,
+    () => undefined,
+  );

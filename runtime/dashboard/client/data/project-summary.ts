@@ -37,7 +37,7 @@ export function summaryOf(project: ShownProject, details: ProjectDetails, view: 
     Release: releaseOf(details, view.nowMs),
     Schedules: schedulesOf(details.schedules, view.nowMs),
     Backups: backups === undefined ? hidden : backupsOf(backups, project, details, view.nowMs),
-    Protection: protectionOf(details),
+    Variables: storedVariables(details),
   };
 }
 
@@ -147,12 +147,10 @@ export const backupTones: Record<ReturnType<typeof outcomeWord>, Tone> = {
   failed: 'bad',
 };
 
-function protectionOf({ protection, variables }: ProjectDetails): Finding {
-  if (protection === undefined) return unreported;
-  const stored = typeof variables === 'number' ? [plural(variables, 'stored variable')] : [];
-  if (protection === 'none') return { status: 'Not protected', tone: 'idle', detail: stored.join() };
-  const by = protection === 'administrator' ? ['By an administrator'] : [];
-  return { status: 'Protected', tone: 'good', detail: [...by, ...stored].join(', ') };
+function storedVariables({ variables }: ProjectDetails): Finding {
+  if (variables === undefined) return unreported;
+  if (variables === null) return hidden;
+  return { status: variables === 0 ? 'None stored' : `${variables} stored`, tone: 'idle', detail: '' };
 }
 
 /**

@@ -96,12 +96,14 @@ test('--context, the library and rehearsals reach any cluster that the user name
   assert.is(reached({ anyCluster: true }), 'shoal', 'the library, in a file that nobody named');
 });
 
-test('the kubeconfig of shoal dev comes first only while its cluster runs', () => {
+test('only a command that changes nothing turns from a stopped shoal dev to another cluster', () => {
   save('.shoal/kubeconfig', 'dev');
   mkdirSync(join(home, '.shoal/peer-2'));
   assert.is(reached(), 'dev', 'without another cluster');
   save('.kube/config', 'shoal');
-  assert.is(reached(), 'shoal', 'stopped');
+  assert.throws(() => reached(), /nothing was changed, because the cluster in .shoal is not running/);
+  assert.is(reached({ cluster: 'shoal' }), 'shoal', 'named');
+  assert.is(reached({ onlyReads: true }), 'shoal', 'stopped');
   assert.match(said.join(), 'because the cluster in .shoal is not running');
   assert.is(reached({ context: 'dev' }), 'dev');
 

@@ -63,7 +63,7 @@ export const previewRoutes: readonly Route[] = [
     method: 'DELETE',
     path: `${previewsPath}/{name}`,
     callers,
-    summary: "Deletes a preview's namespace, unless an administrator has protected it.",
+    summary: "Deletes a preview's namespace, unless an administrator keeps it.",
     handle: deciding(close),
   },
 ];
@@ -148,9 +148,7 @@ function close(state: State, { request, params: { name }, birth }: RouteCall): D
   if (namespace === null) return { response: json({ isGone: true }) };
   if (!mayManage(state, request.user, namespace)) return forbidden(`the namespace ${name} is not one of your previews`);
   if (!isDisposablePreview(namespace) && !isDeleting(namespace))
-    return forbidden(
-      `an administrator has protected ${name}, and can end that with \`shoal compose -p ${name} unprotect\``,
-    );
+    return forbidden(`an administrator keeps ${name}, and can end that with \`shoal preview keep ${name} --off\``);
   const op = deletion(resources.namespaces, namespace, birth());
   return { ops: op === null ? [] : [op], response: json({ isGone: false }) };
 }
