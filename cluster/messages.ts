@@ -20,7 +20,7 @@ export type PeerMessage =
    * They were not appended: why, and who may be the leader. An appended command is answered by being applied.
    */
   | { readonly kind: 'not-appended'; readonly ids: readonly CommandId[]; readonly reason: string;
-      readonly leader: PeerId | null; readonly code?: NotAppendedCode }
+      readonly leader: PeerId | null; readonly code: NotAppendedCode }
   | { readonly kind: 'read'; readonly id: number }
   | { readonly kind: 'read-reply'; readonly id: number; readonly index: Index | null;
     readonly leader: PeerId | null }
@@ -47,9 +47,9 @@ export type PeerMessage =
    * Both are meant for the member as it was at `asOf`, which whoever asks had applied.
    */
   | { readonly kind: 'remove'; readonly peer: PeerId; readonly asOf: Index }
-  /** Asks the leader to make a member a witness, or a server again. From feature level 8 on. */
+  /** Asks the leader to make a member a witness, or a server again. */
   | { readonly kind: 'role'; readonly peer: PeerId; readonly isWitness: boolean; readonly asOf: Index }
-  /** From a witness, so from feature level 8 on: the voters that it reaches only through other members. */
+  /** From a witness: the voters that it reaches only through other members. */
   | { readonly kind: 'missing-links'; readonly voters: readonly PeerId[] }
   /**
    * A flow into a container of the peer that runs the pod (`cluster/flow.ts`). Either side may send
@@ -64,11 +64,11 @@ export type PeerMessage =
   | { readonly kind: 'flow-credit'; readonly flow: string; readonly bytes: number }
   /** From either side: it is not wanted any more, or it is not known here (any more). */
   | { readonly kind: 'flow-close'; readonly flow: string }
-  /** Asks for the statecharts of some actors. Older peers drop it, and the query times out. */
+  /** Asks for the statecharts of some actors. */
   | { readonly kind: 'actors-ask'; readonly id: string; readonly selectors: readonly string[] }
   /** `report` is an ActorReport as JSON. */
   | { readonly kind: 'actors-reply'; readonly id: string; readonly report: string }
-  /** The leader asks for the highest feature level that a member supports. Release 0.1.0 doesn't answer. */
+  /** The leader asks for the highest feature level that a member supports. */
   | { readonly kind: 'level-ask'; readonly id: number }
   | { readonly kind: 'level-reply'; readonly id: number; readonly maxLevel: number }
   /** Asks for one of the kubelet's pages, such as /metrics/cadvisor. `status` is an HTTP status. */
@@ -94,7 +94,7 @@ export type JoinMessage =
   | { readonly type: 'ask'; readonly revision: Revision }
   /** It is not, by a newer state. */
   | { readonly type: 'stranger' }
-  /** It is not, in a cluster that `shoal recover` has taken to this epoch. Older releases ignore this message. */
+  /** It is not, in a cluster that `shoal recover` has taken to this epoch. */
   | { readonly type: 'recovered'; readonly epoch: number };
 
 export type { ObjectKey };

@@ -132,7 +132,7 @@ function packMessage(m: PeerMessage): Plain {
     case 'repair': return [kind, packRepairMessage(m.message)];
     case 'forward': return [kind, packForward(m.ids, m.data)];
     case 'not-appended':
-      return [kind, packIds(m.ids), cut(m.reason), m.leader, ...m.code === undefined ? [] : [notAppendedCodes.indexOf(m.code)]];
+      return [kind, packIds(m.ids), cut(m.reason), m.leader, notAppendedCodes.indexOf(m.code)];
     case 'read': return [kind, m.id];
     case 'read-reply': return [kind, m.id, m.index, m.leader];
     case 'logs-open': return [kind, m.stream, packLogs(m.logs), m.credit];
@@ -173,7 +173,7 @@ function readMessage(fields: Fields): PeerMessage {
       return {
         kind, ids: readIds(fields), reason: fields.text('reason', limits.reasonLengthMax),
         leader: fields.orNull((f) => f.peer('leader')),
-        ...fields.left > 0 && { code: fields.word('code', notAppendedCodes) },
+        code: fields.word('code', notAppendedCodes),
       };
     case 'read': return { kind, id: fields.integer('id') };
     case 'read-reply':

@@ -55,7 +55,7 @@ export interface PeerStatus {
   readonly quorum: boolean;
   /** How many more members may fail at once, those that are gone already aside, before writes stop. */
   readonly survives: number;
-  /** Absent before release 0.6.0, and in a worker's own status. */
+  /** Absent in a worker's own status. */
   readonly survival?: Survival;
   /** What the planner would do if the owner of this upgraded cluster turned it on. */
   readonly repairs?: readonly Repair[];
@@ -65,19 +65,19 @@ export interface PeerStatus {
   /** In a worker's own status: the name of its member, or null. */
   readonly servedBy?: string | null;
   readonly problems: readonly Problem[];
-  /** Whether this peer probes the pod network. Absent before release 0.3.0. */
+  /** Whether this peer probes the pod network. */
   readonly probesPaths?: boolean;
   /** Absent if the cluster has none. */
   readonly floatingIPs?: readonly FloatingIpStatus[];
   /** Absent if none are scheduled. */
   readonly backups?: readonly BackupStatus[];
-  /** The backups, restores and moves that are in a long step. From release 0.9.0 on. */
+  /** The backups, restores and moves that are in a long step. */
   readonly transfers?: readonly Transfer[];
   /** Those of Ingresses. Absent if there are none. */
   readonly certificates?: readonly CertificateStatus[];
   /** Those that Shoal's ingress serves. Absent if there are none. */
   readonly domains?: readonly DomainStatus[];
-  /** Absent in answers of release 0.1.0. */
+  /** Absent in a worker's own status. */
   readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
   readonly network: NetworkStats | null;

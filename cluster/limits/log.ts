@@ -87,7 +87,7 @@ export const logLimits = {
   snapshotBytesMax: 2047 * 1024 * 1024,
   /** The highest limit of the state. A smaller member lowers it: see `budget.ts`. */
   stateBytesMax: 896 * 1024 * 1024,
-  /** From feature level 3 on, a peer with a larger heap than Node's default 4 GiB takes this share of it instead … */
+  /** A peer with a larger heap than Node's default 4 GiB takes this share of it instead … */
   stateShareOfHeap: 0.2,
   /** … up to this. */
   largeStateBytesMax: 1792 * 1024 * 1024,

@@ -118,7 +118,7 @@ export const replicatedLimits = {
   syncTimeoutMs: 20_000,
   /** A copy that can't be created is placed elsewhere after this, by when its node has reported its free space. */
   createTimeoutMs: 15_000,
-  /** How often a claim that can't be provisioned, or a class that waits for a feature level, is looked at again. */
+  /** How often a claim that can't be provisioned is looked at again. */
   provisionRetryMs: 5_000,
   /** How often a node looks for the engine and measures its free space. */
   capacityPollMs: 10_000,

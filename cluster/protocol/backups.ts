@@ -27,15 +27,12 @@ export interface BackupPlan {
   readonly nodes: readonly { readonly name: string; readonly isReady: boolean }[];
   /** The pushed images that pods and workloads use. */
   readonly images: readonly PlannedImage[];
-  /** What a backup should hold but can't, and why. */
-  readonly leftOut?: readonly string[];
-  /** These two are absent before release 0.5.0. */
-  readonly cluster?: ClusterIdentity;
-  readonly claims?: readonly PlannedClaim[];
+  readonly cluster: ClusterIdentity;
+  readonly claims: readonly PlannedClaim[];
+  /** The command of 0.11.0 sends a `JointRequest` only if it finds this. */
+  readonly takesJointly: true;
   /** Absent before release 0.12.0. */
   readonly folders?: readonly UnsavedFolders[];
-  /** The cluster accepts a `JointRequest`. */
-  readonly takesJointly?: boolean;
 }
 
 export interface PlannedClaim extends UnsavedClaim {

@@ -19,8 +19,8 @@ export interface Overview {
   readonly servers: readonly string[];
   /** Null if the user may not list nodes. */
   readonly cluster: ClusterView | null;
-  /** The projects whose pods the user may list. Absent before release 0.7.0. */
-  readonly projects?: readonly ProjectView[];
+  /** The projects whose pods the user may list. */
+  readonly projects: readonly ProjectView[];
   readonly revision: number;
   /** Null if the client already has this revision. */
   readonly workloads: Workloads | null;
@@ -29,12 +29,11 @@ export interface Overview {
 export interface ClusterView {
   readonly term: number;
   readonly survives: number;
-  /** Absent before release 0.6.0. */
   readonly survival?: Survival | undefined;
   readonly nodes: readonly NodeView[];
   readonly problems: readonly string[];
-  /** The identity of each of `problems`. Absent before release 0.4.0, like the next three. */
-  readonly problemIds?: readonly {
+  /** The identity of each of `problems`. */
+  readonly problemIds: readonly {
     readonly reason: string;
     readonly subject: string;
     readonly causedBy?: string | undefined;
@@ -43,7 +42,7 @@ export interface ClusterView {
   readonly addresses?: readonly AddressView[];
   readonly certificates?: readonly CertificateView[];
   readonly domains?: readonly DomainStatus[];
-  /** The backups, restores and moves that are in a long step. From release 0.9.0 on. */
+  /** The backups, restores and moves that are in a long step. */
   readonly transfers?: readonly Transfer[];
   /** Oldest first. */
   readonly timeline: readonly TimelineEntry[];
@@ -149,7 +148,6 @@ export interface NodeView {
   /** Allocatable. */
   readonly cpuMilli: number;
   readonly memoryBytes: number;
-  /** Absent in answers of releases before 0.3.0, like the other optional fields here. */
   readonly capacity?: { readonly cpuMilli: number; readonly memoryBytes: number };
   /** The same for nodes that share a computer, as those of `shoal dev` do. */
   readonly bootId?: string;

@@ -37,7 +37,7 @@ export type GossipMessage =
   | {
       readonly type: 'ping' | 'ack' | 'nack'; readonly sequence: number;
       readonly rumours: readonly Rumour[]; readonly beats: readonly Beat[];
-      /** The sender's wall clock. Only in acks, and only from feature level 3: older releases reject the field. */
+      /** The sender's wall clock. Only in acks. */
       readonly wallMs?: number;
     }
   | { readonly type: 'ping-request'; readonly sequence: number; readonly target: PeerId;
@@ -85,7 +85,7 @@ export interface FeedBatch {
   readonly first: Index;
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
-  /** The batch has this many entries, but they are left out, and learners pull them. From feature level 3 on. */
+  /** The batch has this many entries, but they are left out, and learners pull them. */
   readonly announced?: number;
 }
 
@@ -100,7 +100,7 @@ export type RepairMessage =
       readonly offset: number; readonly total: number; readonly data: Uint8Array;
     }
   | { readonly type: 'nothing'; readonly id: number; readonly applied: Index }
-  /** The snapshot is being encoded: ask again shortly. From feature level 3 on. */
+  /** The snapshot is being encoded: ask again shortly. */
   | { readonly type: 'preparing'; readonly id: number };
 
 // ── commit feed ──────────────────────────────────────────────────────────────────────────────────────────

@@ -14,6 +14,3 @@ export interface NoRoom {
   readonly code: Exclude<NotAppendedCode, 'Retry'>;
   readonly message: string;
 }
-
-/** Begins the message of every final refusal, because release 0.4.0 recognises one by these words. */
-export const stateIsFull = "the cluster's state is full";

@@ -14,17 +14,16 @@ export interface PointList {
   readonly isDisposable?: boolean;
   /** The latest attempt to restore one of these restore points, unless it has succeeded. */
   readonly restore: PointRestore | null;
-  /** Missing before release 0.8.0. */
   readonly setAside?: SetAside | null;
-  /** The replaced volumes that are kept because no restore point has their data. From release 0.10.0 on. */
+  /** The replaced volumes that are kept because no restore point has their data. */
   readonly volumesSetAside?: readonly string[];
-  /** The claims that a running backup has yet to copy. A new point may wait for that. Missing before release 0.8.0. */
+  /** The claims that a running backup has yet to copy. A new point may wait for that. */
   readonly backingUp?: readonly string[];
-  /** The backups, restores and moves that are in a long step. From release 0.9.0 on. */
+  /** The backups, restores and moves that are in a long step. */
   readonly transfers?: readonly Transfer[];
-  /** The backup tasks that are copying a local volume while its pods run. From release 0.9.0 on. */
+  /** The backup tasks that are copying a local volume while its pods run. */
   readonly precopying?: readonly string[];
-  /** The copies that `prepare` has asked for are still being made. From release 0.9.0 on. */
+  /** The copies that `prepare` has asked for are still being made. */
   readonly isPreparing?: boolean;
 }
 
@@ -40,7 +39,7 @@ export interface PointRestore {
   readonly message: string;
   /** The highest attempt count among the restore's downloads. */
   readonly attempts: number;
-  /** It stays `filling` until this pod has ended, which nothing would replace. From release 0.10.0 on. */
+  /** It stays `filling` until this pod has ended, which nothing would replace. */
   readonly awaitedPod?: string;
   /** It has failed because a disk is too full. */
   readonly lacksRoom?: boolean;

@@ -35,7 +35,7 @@ export function namespaceBytes(state: State, namespace: string): number {
 }
 
 /**
- * The most bytes that the state may take. Null until a leader has recorded one, which it does from feature level 4 on.
+ * The most bytes that the state may take. Null until a leader has recorded one.
  */
 export const stateLimit = (state: State): number | null => get<LimitRecord>(state, recordKey)?.bytes ?? null;
 

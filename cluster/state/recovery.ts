@@ -18,7 +18,6 @@ import { recordResource } from '../objects/record-kinds.ts';
 
 export const recoverPath = '/shoal/v1/recover';
 
-/** Before release 0.8.0, it has only the fields of `VolumeHealth` in `volumes`. */
 export interface RecoveryFacts {
   readonly volumes: readonly RecoveryVolume[];
   readonly localVolumes?: readonly VolumeHealth[];
@@ -26,7 +25,7 @@ export interface RecoveryFacts {
   readonly ageMs?: number | null;
   /** The latest time that the state records. The lost nodes were last heard then, or later. */
   readonly newestRecordAtMs?: number | null;
-  /** When the survivor of the latest recovery had last been up to date. From feature level 9 on. */
+  /** When the survivor of the latest recovery had last been up to date. */
   readonly recoveredAsOfMs?: number | undefined;
 }
 

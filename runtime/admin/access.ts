@@ -157,12 +157,12 @@ async function addressesOf(client: Client, servers: readonly Server[]): Promise<
   return [...new Set(addresses)];
 }
 
-/** Peers of earlier releases don't say, and only administrators may ask. */
+/** Only administrators may ask. */
 const endedGrants = (client: Client): Promise<readonly string[]> =>
   client.request<{ ended: string[] }>('GET', grantsPath).then(
     ({ ended }) => ended,
     (error: unknown) => {
-      if (error instanceof ApiError && (error.code === 403 || error.code === 404)) return [];
+      if (error instanceof ApiError && error.code === 403) return [];
       throw error;
     },
   );

@@ -16,7 +16,6 @@ import type { KubeObject } from '../../cluster/objects/types.ts';
 import { nullIfMissing } from '../../sdk/client.ts';
 import type { ClientFlags, RawClient } from '../client/requests.ts';
 import { WrongCall } from './terminal/arguments.ts';
-import { ifPeerIsTooOld } from '../client/old-peers.ts';
 
 interface NotifyFlags extends ClientFlags {
   readonly heartbeat?: string;
@@ -108,9 +107,7 @@ async function readSecret(client: RawClient): Promise<KubeObject | null> {
 
 async function test(client: RawClient, receiver: Receiver, settings: Settings, isChanged: boolean): Promise<void> {
   const request = { receiver, url: settings[receiver], name: settings.name };
-  const { failure } = await client
-    .json<{ failure: string | null }>('POST', notifyTestPath, request)
-    .catch(ifPeerIsTooOld('this peer is too old to notify; upgrade every member'));
+  const { failure } = await client.json<{ failure: string | null }>('POST', notifyTestPath, request);
   if (failure !== null)
     throw new Error(
       `the cluster's call to the ${receiver} failed: ${failure}${isChanged ? '. Nothing was changed' : ''}`,

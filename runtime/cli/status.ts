@@ -54,8 +54,7 @@ function page(found: PeerStatus): string {
     ...found.backups?.map(describeBackups) ?? [],
     ...found.transfers?.map(transferText) ?? [],
     verdict(found),
-    // A peer of an older release reports no problems.
-    ...incidentsOf(found.problems ?? []).flatMap(({ problem, consequences }) =>
+    ...incidentsOf(found.problems).flatMap(({ problem, consequences }) =>
       [problemLine(problem), ...consequences.map((each) => `    ${problemLine(each)}`)]),
     ...found.quorum ? placementLines(found) : [],
   ].join('\n');

@@ -12,6 +12,8 @@ import { chooseContext, isShoalContext } from './kubeconfig-choice.ts';
 import type { KubeconfigFlags } from './kubeconfig-choice.ts';
 import { isShoalAuthority, pemOf, readKubeconfig } from './kubeconfig-files.ts';
 import type { Context, Entry, MergedKubeconfig } from './kubeconfig-files.ts';
+import { createLevelCheck } from './old-cluster.ts';
+import type { LevelCheck } from './old-cluster.ts';
 
 export interface Endpoint {
   /** The first is tried first. */
@@ -20,6 +22,8 @@ export interface Endpoint {
   credentials(): Credentials;
   /** Call after a 401, so that a credential plugin is asked again. */
   rejected?(): void;
+  /** Set for Shoal's own commands. The library and the tools that read any Kubernetes have none. */
+  readonly checkLevel?: LevelCheck;
 }
 
 export interface KubeconfigEndpoint extends Endpoint {
@@ -64,6 +68,7 @@ export function endpointOf(flags: KubeconfigFlags): KubeconfigEndpoint {
     credentials: () =>
       credentialsOf(paths.every(existsSync) ? readKubeconfig(paths).context(context.name) : context, plugin, proxy),
     rejected: plugin.forget,
+    ...(flags.anyCluster !== true && flags.orKubectl !== true && { checkLevel: createLevelCheck() }),
   };
 }
 

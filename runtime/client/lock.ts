@@ -13,7 +13,6 @@ import type { Client, ObjectInput } from '../../sdk/client.ts';
 import { computer } from './computer.ts';
 import { sendFenced } from './fence.ts';
 import type { FenceHolder } from './fence.ts';
-import { sendWithPrecondition } from './preconditions.ts';
 import { rethrowAsUnsent, createOnce } from './repeats.ts';
 import type { WriteGuard } from './transport.ts';
 import { until } from './waiting.ts';
@@ -24,8 +23,6 @@ export interface LockRequest {
   readonly labels?: Readonly<Record<string, string>>;
   /** The command, as others who wait for it will see it. */
   readonly holder: string;
-  /** Whether the cluster knows fences. The Lease is read meanwhile, but taken only afterwards. */
-  readonly hasFences: Promise<boolean> | boolean;
   /** Takes the lock from its holder instead of waiting. */
   readonly preempts?: boolean;
   readonly durationMs?: number | undefined;
@@ -99,7 +96,7 @@ export async function acquireLock(client: Client, options: LockRequest): Promise
     let sinceMs = 0;
     await until({ pollMs: durationMs / 30 }, async () => {
       const askedMs = computer().nowMs();
-      const [seen] = await Promise.all([client.get<KubeObject>(lease), options.hasFences]);
+      const seen = await client.get<KubeObject>(lease);
       const holder = holderOf(seen);
       const isUnchanged = seen?.metadata.resourceVersion === last?.metadata.resourceVersion;
       const isSilent = isUnchanged && holder !== '' && (await options.isRenewable?.()) !== false;
@@ -149,12 +146,10 @@ export async function acquireLock(client: Client, options: LockRequest): Promise
   };
 
   await acquire();
-  const hasFences = await options.hasFences;
   const guard: WriteGuard = {
     // Store the new fence before a read too, so that no unanswered write can land after it.
     prepare: ({ method }) => (method === 'GET' ? storeFence() : beforeWrite()),
-    write: (request, attempt) =>
-      hasFences ? sendFenced(fenceHolder, request, attempt) : sendWithPrecondition(request, attempt),
+    write: (request, attempt) => sendFenced(fenceHolder, request, attempt),
   };
   const stopRenewing = computer().every(durationMs / 5, () => void renew().catch(() => undefined));
   return {

@@ -62,7 +62,7 @@ function hadNoEffect({ path }: HttpRequest, failure: NoAnswer | ApiError): boole
 /** For a step that precedes a request. If an outage fails that step, the request was not sent, and can be tried again. */
 export function rethrowAsUnsent(error: unknown): never {
   const isOutage = error instanceof NoAnswer || (error instanceof ApiError && error.code >= 500);
-  throw isOutage ? new NoAnswer(error.message, false) : error;
+  throw isOutage ? new NoAnswer(error.message, false, error instanceof NoAnswer && error.isRefused) : error;
 }
 
 export interface Patience extends Pace {

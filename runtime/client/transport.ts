@@ -9,7 +9,7 @@ import { sdkLimits } from '../../sdk/limits.ts';
 import { computer } from './computer.ts';
 import type { ExchangeOptions } from './exchange.ts';
 import type { Endpoint } from './kubeconfig.ts';
-import { isIdempotent, NoAnswer } from './repeats.ts';
+import { isIdempotent, NoAnswer, rethrowAsUnsent } from './repeats.ts';
 
 export interface TransportOptions extends ExchangeOptions {
   /**
@@ -61,7 +61,16 @@ export function createHttpTransport(endpoint: Endpoint, options: TransportOption
   };
 }
 
-export function sendRequest(endpoint: Endpoint, request: HttpRequest, options: TransportOptions): Promise<Answer> {
+export async function sendRequest(
+  endpoint: Endpoint,
+  request: HttpRequest,
+  options: TransportOptions,
+): Promise<Answer> {
+  if (request.method !== 'GET') {
+    const read = (path: string): Promise<Answer> =>
+      sendRequest(endpoint, { method: 'GET', path }, { ...options, guard: undefined });
+    await endpoint.checkLevel?.(request, read).catch(rethrowAsUnsent);
+  }
   return tryServers(endpoint, request, options, (send) => {
     const attempt: Attempt = (each) => send(each).then(answerOf);
     return options.guard === undefined || request.method === 'GET'

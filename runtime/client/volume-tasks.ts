@@ -3,7 +3,6 @@
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { claimText, hasLastingSnapshot, isFinished } from '../../cluster/objects/records/backups/volume-task.ts';
 import type { QuiesceTask } from '../../cluster/objects/records/backups/volume-task.ts';
-import { lacksRestic } from '../../cluster/protocol/old-peers.ts';
 import { volumesPath } from '../../cluster/state/volumes/volume-listing.ts';
 import type {
   BackupRequest,
@@ -17,7 +16,6 @@ import { nullIfMissing } from '../../sdk/client.ts';
 import { computer } from './computer.ts';
 import { patient } from './requests.ts';
 import type { RawClient } from './requests.ts';
-import { ifPeerIsTooOld } from './old-peers.ts';
 import { until } from './waiting.ts';
 import type { Transfer } from '../../cluster/objects/records/backups/task-progress.ts';
 import { transfersOf } from '../../cluster/state/backups/volume-tasks.ts';
@@ -26,9 +24,7 @@ export const taskPath = ({ metadata }: Pick<TaskSummary, 'metadata'>): string =>
   `${volumesPath}/tasks/${metadata.name}`;
 
 export async function listVolumes(client: RawClient): Promise<VolumeList> {
-  return client
-    .json<VolumeList>('GET', volumesPath)
-    .catch(ifPeerIsTooOld('this peer is too old to manage volumes; upgrade it'));
+  return client.json<VolumeList>('GET', volumesPath);
 }
 
 /** Polls until `pick` returns something. */
@@ -208,5 +204,5 @@ export function followTask<Task extends TaskSummary | RepositoryTaskSummary>(
 export class ResticMissing extends Error {}
 
 function failureOf(task: Pick<TaskSummary, 'message' | 'lacksRestic'>): Error {
-  return lacksRestic(task) ? new ResticMissing(task.message) : new Error(task.message);
+  return task.lacksRestic === true ? new ResticMissing(task.message) : new Error(task.message);
 }

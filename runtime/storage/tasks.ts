@@ -37,11 +37,6 @@ export interface SessionRequest {
   readonly thresholds?: Thresholds | undefined;
   /** The room that the peer holds for the neighbours of a full disk. It counts as free. */
   readonly reserve?: HeldReserve | undefined;
-  /**
-   * The peer understands lines other than the reply. One of 0.8.0 doesn't, and it starts this release's sessions from
-   * the package's installation until its own restart.
-   */
-  readonly isInteractive?: boolean;
 }
 
 /** One line of a session's input: a request, or the answer to `wantsPids`. */
@@ -77,10 +72,8 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
       const findPids = (): Pids => containersToPause(call).map(pidsOf);
       const session = sessions.get(id) ?? start(id);
       sessions.set(id, session);
-      session.send(
-        { call, pids: findPids(), thresholds, reserve: heldReserve(), isInteractive: true },
-        findPids,
-        (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }),
+      session.send({ call, pids: findPids(), thresholds, reserve: heldReserve() }, findPids, (event) =>
+        deliver({ type: 'host', port: 'volumeTasks', op, event }),
       );
     },
     end(id = mainSession) {

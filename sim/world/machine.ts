@@ -60,9 +60,10 @@ import type { SimTraffic } from './ports/traffic.ts';
 import type { SimEngine } from './ports/replicated/engine.ts';
 import type { SimReplication } from './replication.ts';
 import type { Witness } from './witness.ts';
+import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { LevelCheck } from './check/log/levels.ts';
-import { foundingLevel, initialRelease, releaseConfig } from './upgrade.ts';
+import { initialRelease, releaseConfig } from './upgrade.ts';
 import { createSimWatchdog } from './ports/watchdog.ts';
 import type { SimWatchdog } from './ports/watchdog.ts';
 import { startsAsWorker, withWorkers, workerDisk, workerLinks } from './workers.ts';
@@ -89,6 +90,8 @@ export interface Machine {
   peers?: () => readonly string[];
   /** What it runs from its next start on. Undefined in a run without upgrades. */
   release?: Release | undefined;
+  /** The level that the first entry of the log names, if this machine founds the cluster. */
+  foundingLevel: number;
   readonly disk: SimDisk;
   readonly host: SimHost;
   readonly storage: SimStorage;
@@ -224,6 +227,7 @@ export function createMachine(
     isWorker: startsAsWorker(plan, number),
     number, id, name, hostIP, address: `${hostIP}:7400`, furtherAddresses: [], settings: [], wallJumpMs: 0,
     driftPpm: null, fuse: createFuse(id), burnt: null, release: initialRelease(plan),
+    foundingLevel: (initialRelease(plan) ?? thisRelease).maxLevel,
     disk: createDisk(scheduler, seed, plan.disks),
     storage: storageOf(world, () => machine, seed),
     engine: world.replication.engineFor(name, id, () => machine),
@@ -401,14 +405,14 @@ function follow(world: MachineWorld, machine: Machine, life: Life, event: Lifecy
 
 /** The first peer founds the cluster, or all do together, while their disks are empty for the first time. */
 function foundingRecovery(
-  { plan, members }: MachineWorld, { number, rejoins }: Machine, recovery: DiskRecovery,
+  { plan, members }: MachineWorld, { number, rejoins, foundingLevel }: Machine, recovery: DiskRecovery,
 ): DiskRecovery {
   const { log } = recovery;
   const empty = log.hard.term === 0 && log.entries.length === 0 && log.snapshot.index === 0;
   if ((number !== 1 && plan.formed !== true) || rejoins || !empty) return recovery;
   const [founder, ...others] = members();
   if (founder === undefined) return recovery;
-  return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : [], foundingLevel(plan)) };
+  return { ...recovery, log: bootstrapRecovery(founder, plan.formed === true ? others : [], foundingLevel) };
 }
 
 function configOf(machine: Machine, { logBounds, formed, setup, witnessPeer }: FaultPlan, door: () => string): PeerConfig {

@@ -19,9 +19,6 @@ export function initialRelease(plan: FaultPlan): Release | undefined {
   return plan.faults.some(({ kind }) => kind === 'upgrade') ? previousRelease : undefined;
 }
 
-/** The level that the first entry of the log names. */
-export const foundingLevel = (plan: FaultPlan): number => (initialRelease(plan) ?? thisRelease).maxLevel;
-
 export function releaseConfig(release: Release | undefined): Partial<PeerConfig> {
   return release === undefined
     ? {}

@@ -151,10 +151,7 @@ function differingAnswer(node: string, held: State, full: State): string | undef
   return Object.entries(answers).find(([, answer]) => !isDeepStrictEqual(answer(held, node), answer(full, node)))?.[0];
 }
 
-/**
- * Whether a worker's pod addresses match the full state. `unknown` is accepted, because workers get no address records
- * until the cluster's feature level enables them.
- */
+/** Whether a worker's pod addresses match the full state, as far as they are known. */
 function hasRightAddresses(held: State, full: State): boolean {
   return list(full, resources.nodes).every(({ metadata: { name } }) => {
     const known = addressesOf(addressBookOf(held, true), name);

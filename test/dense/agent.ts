@@ -21,8 +21,6 @@ export interface Agent {
   stop(): void;
 }
 
-const level = { checksWrites: true, readsLocally: true, reportsAmounts: true };
-
 export function startAgent({ node, clock, record, run, report }: AgentSurroundings, memory: Memory): Agent {
   let agenda: Agenda = { memory, running: [], pauses: {} };
   let state: 'resting' | 'asking' | 'outdated' | 'stopped' = 'resting';
@@ -45,7 +43,7 @@ export function startAgent({ node, clock, record, run, report }: AgentSurroundin
 
   function act(status: StorageStatus): void {
     const seen = record();
-    const decision = review(agenda, { node, record: seen, status, nowMs: clock.nowMs(), ...level });
+    const decision = review(agenda, { node, record: seen, status, nowMs: clock.nowMs() });
     if (decision === null) return;
     agenda = decision.agenda;
     timer = clock.at(clock.nowMs() + decision.restMs, wake);

@@ -120,7 +120,6 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     requestedBytes: firstSizeBytes,
     copyingPoints: 0,
     recoveries: 0,
-    keepsHashes: true,
   };
   let waits = new Map<string, number>();
   let requeue: SimTask | null = null;
@@ -224,15 +223,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     hasWaited: timers.hasWaited,
     reviewAfter: timers.reviewAfter,
     redundancy: shape,
-    checksCopies: true,
     writeThrough: 'auto',
-    syncsAfterWrite: true,
-    countsDaemonTime: true,
-    hasKernelRoundTrip: true,
-    hasLastingSnapshots: true,
-    repairsBlocks: true,
-    keepsHashes: cluster.keepsHashes,
-    keepsDoubts: true,
     isCopyingPoint: () => cluster.copyingPoints > 0,
     wallMs: nowMs(),
     requestedBytes: cluster.requestedBytes,

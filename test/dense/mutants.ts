@@ -7,8 +7,8 @@ const leader = 'actors/leader/controllers/volume/replicated';
 const agent = 'actors/agents/replicated';
 const table = 'cluster/objects/records/volumes/hash-table.ts';
 const noDoubts = { file: table, find: 'return matchesEntry || isDisputed', replace: 'return false' };
-/** For bugs in what a volume does below feature level 10. */
-const noTables = { file: 'test/dense/cluster.ts', find: 'keepsHashes: cluster.keepsHashes,', replace: '' };
+/** For bugs in what a volume does until its copies have tables of hashes. */
+const noTables = { file: `${leader}/tables.ts`, find: '&& record.tables === undefined;', replace: '&& false;' };
 
 export const denseMutants: readonly Pick<Mutant, 'name' | 'edits'>[] = [
   ...volumeMutants,

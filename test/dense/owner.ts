@@ -7,7 +7,7 @@ import { resources } from '../../cluster/objects/objects.ts';
 import { isComparing, recordKey, withComparison } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import { isProblem } from '../../cluster/protocol/status.ts';
 import type { Problem } from '../../cluster/protocol/status.ts';
-import { features } from '../../cluster/features.ts';
+import { thisRelease } from '../../cluster/release.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { volumeHealth } from '../../cluster/state/volumes/replicated-volumes.ts';
 import type { VolumeHealth } from '../../cluster/state/volumes/replicated-volumes.ts';
@@ -39,6 +39,6 @@ function stateOf({ record, servers }: Cluster): State {
     const conditions = [{ type: 'Ready', status: presence === 'up' ? 'True' : 'Unknown' }];
     all.set(objectKey(resources.nodes, '', name), { metadata: { name }, status: { conditions } });
   }
-  const contents = { level: features['block-repairs'].level, objects: { get: (key) => all.get(key), list: () => [] } };
+  const contents = { level: thisRelease.maxLevel, objects: { get: (key) => all.get(key), list: () => [] } };
   return { ...contents, contents };
 }

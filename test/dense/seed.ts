@@ -58,8 +58,6 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   const pace = { hashMs, pauseMsMax: pick(random, [2_000, 10_000]), latePercent: pick(random, [0, 1, 5]) };
   const cluster = createCluster({ shape: shapes[shape], random, ...pace }, observer);
   // Some volumes get their tables in the middle of the faults, as in an upgrade.
-  cluster.keepsHashes = random.chance(7, 8);
-  cluster.later(random.below(5 * minute), () => void (cluster.keepsHashes = true));
   const stage: Stage = { cluster, oracle, random, trace, calmAtMs: 0, isStormy: () => isStormy };
 
   function strike(): void {

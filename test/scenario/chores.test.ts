@@ -164,22 +164,6 @@ test('a reboot that fails halfway is continued, moves the database once and no c
   assert.equal([copies(), scene.health(), await marks()], [before, 'Healthy', []]);
 });
 
-test('a reboot that began below feature level 9 keeps its progress on the nodes, and is continued above it', async () => {
-  const { scene, seen, reboot, marks, request } = stage(3, 'local');
-  const api = apiOver(async (sent) => {
-    const answer = await request(sent);
-    return { ...answer, body: answer.body.replace(/"upgrade":\{"level":\d+/, '"upgrade":{"level":8') };
-  });
-  let runs = 0;
-  const options = { command: 'patch', allowOutage: true, run: async () => assert.is(++runs % 2, 1, 'no mirror') };
-  await fails(reboot({ ...options, api }), 'no mirror');
-  await fails(reboot({ ...options, api }), 'no mirror');
-  assert.match(seen.printed.join('\n'), 'the cluster keeps no record of this command');
-  assert.equal([await marks(), choresIn(scene.state())], [['reboot', 'reboot'], []]);
-  await reboot(options);
-  assert.equal([seen.rebooted, await marks()], [[3, 1, 2], []]);
-});
-
 test('a repeated reboot patches no further machine while an application that its first attempt broke is down', async () => {
   const { scene, seen, reboot } = stage(3, 'local');
   const run = async () => breakWeb(scene);
@@ -431,7 +415,7 @@ async function stageAlbum(web, more = {}) {
     queue: { ...common, stop_grace_period: '20s' },
     ...more,
   };
-  const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map(), level: 7 };
+  const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map() };
   const exposed = { site: ['80/tcp'], worker: ['80/tcp'], cache: ['6379/tcp'] };
   const configOf = (name) => ({ ...imageConfigOf({}), ports: exposed[name] ?? [] });
   const project = { name: 'default', services, volumes: { media: { 'x-shoal': { size: '64Mi' } } } };

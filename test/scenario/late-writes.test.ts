@@ -16,7 +16,7 @@ const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/shoal-depl
 const map = (name, value) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { value } });
 
 /** A cluster behind a network that holds back the next request that `hold` names. */
-function site({ level } = {}) {
+function site() {
   const scene = createScene(calmPlan(1, 1));
   scene.form();
   const held = [];
@@ -40,8 +40,7 @@ function site({ level } = {}) {
       held.push(request);
       throw new NoAnswer('timed out', true);
     }
-    const isFaked = level !== undefined && request.path.startsWith('/shoal/v1/deploy/');
-    const { status, body } = isFaked ? { status: 200, body: JSON.stringify({ level }) } : finish(begin(request));
+    const { status, body } = finish(begin(request));
     return Object.assign(Readable.from([body]), { statusCode: status, headers: {} });
   }
   const simulated = {
@@ -72,27 +71,22 @@ function site({ level } = {}) {
   };
 }
 
-for (const [title, level, refusal] of [
-  ['a fence', undefined, 412],
-  ['below level 8, a precondition', 7, 409],
-]) {
-  test(`${title} refuses a late patch, apply or deletion`, async () => {
-    const { locked, hold, deliver, valueOf } = site({ level });
-    await locked(async (client) => {
-      await client.create(map('a', 'first'));
-      for (const write of [() => client.patch(map('a'), map('a', 'early')), () => client.apply(map('a', 'early'))]) {
-        hold('PATCH', maps);
-        await write();
-        await client.apply(map('a', 'later'));
-        assert.equal([deliver(), valueOf('a')], [refusal, 'later']);
-      }
-      hold('DELETE', maps);
-      await client.delete(map('a'));
-      await client.create(map('a', 'again'));
-      assert.equal([deliver(), valueOf('a')], [refusal, 'again']);
-    });
+test('a fence refuses a late patch, apply or deletion', async () => {
+  const { locked, hold, deliver, valueOf } = site();
+  await locked(async (client) => {
+    await client.create(map('a', 'first'));
+    for (const write of [() => client.patch(map('a'), map('a', 'early')), () => client.apply(map('a', 'early'))]) {
+      hold('PATCH', maps);
+      await write();
+      await client.apply(map('a', 'later'));
+      assert.equal([deliver(), valueOf('a')], [412, 'later']);
+    }
+    hold('DELETE', maps);
+    await client.delete(map('a'));
+    await client.create(map('a', 'again'));
+    assert.equal([deliver(), valueOf('a')], [412, 'again']);
   });
-}
+});
 
 test("a fence refuses a late creation, and a late request to one of Shoal's own routes", async () => {
   const { scene, locked, hold, deliver, valueOf } = site();

@@ -128,7 +128,6 @@ function deployVersion(version, flags) {
     imageOf: () => `shoal/app:${version}`,
     claims: new Map(),
     headless: new Map(),
-    level: 7,
     configOf: () => imageConfigOf({}),
   };
   const { plan } = translate(project, surroundings);

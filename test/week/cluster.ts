@@ -56,7 +56,7 @@ export function createCluster(week, hostOf) {
   const plan = {
     ...quietPlan({ seed, peers: names.length }),
     ...(witness && { witnessPeer: names.indexOf(witness) + 1 }),
-    // This fault never strikes. A plan that has one founds its cluster at the first feature level.
+    // This fault never strikes. A plan that has one founds its cluster at the previous release's feature level.
     ...(isOld && { faults: [{ kind: 'upgrade' }] }),
   };
   const world = createWorld(plan, {

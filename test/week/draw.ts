@@ -1,6 +1,6 @@
 // Draws an owner's week from a seed. A week is plain data, and any part of its steps is a week too.
 // Of the machines with its `names`, the first `peers` form the cluster. One may be the `witness`, and the cluster `isOld`
-// if it runs an earlier Shoal, whose feature level may be given as `oldLevel`.
+// if it runs the previous release.
 // The week begins with the deployment of its `first` release.
 //
 // A step is `{ line, release, faults, heeds, waits }`. The owner saves the compose file of `release`, if there is one,

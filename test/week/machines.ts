@@ -1,18 +1,17 @@
 // The owner's machines, around the simulated peers: their power, their packages, and the Shoal that they have installed.
 
-import { thisRelease } from '../../cluster/release.ts';
+import { previousRelease, thisRelease } from '../../cluster/release.ts';
 import { encodeState } from '../../cluster/state/snapshot.ts';
 import { injectNow } from '../../sim/world/injection/inject.ts';
 import { authorities } from './kubeconfigs.ts';
 
-export const previousRelease = { ...thisRelease, version: '0.8.0', maxLevel: 8 };
 export const nextRelease = { ...thisRelease, version: thisRelease.version.replace(/\d+$/, '99') };
 
 const rebootMs = 20_000;
 
 /** `setups` are those of the world's nodes. The first `peers` machines form the cluster, and the others are empty. */
-export function createMachines(world, setups, { peers, witness, isOld, oldLevel = previousRelease.maxLevel }) {
-  const firstRelease = isOld ? { ...previousRelease, maxLevel: oldLevel } : thisRelease;
+export function createMachines(world, setups, { peers, witness, isOld }) {
+  const firstRelease = isOld ? previousRelease : thisRelease;
   const later = (ms, work) => world.heap.at(world.heap.nowMs() + ms, work);
   const all = world.machines.map((node) => {
     const { number, name, hostIP } = node;

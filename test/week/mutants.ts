@@ -132,8 +132,11 @@ export const mutants = {
   },
   'gap-ignored': {
     check: 'data/two-instants',
-    week: 'rows and photos that were taken in turn do not go back unasked',
-    swaps: [swap('runtime/admin/deploy-steps/auto-rollback.ts', 'gapMs <= pointLimits.gapMsMax', 'true')],
+    week: 'rows and photos come back from one instant',
+    swaps: [
+      swap('runtime/admin/deploy-steps/auto-rollback.ts', 'gapMs <= pointLimits.gapMsMax', 'true'),
+      swap('cluster/backup/joint-snapshots.ts', 'tasks.filter(canJoin).length > 1', 'false'),
+    ],
   },
   'undo-point-needs-its-copy': {
     check: 'data/no-undo',

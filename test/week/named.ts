@@ -175,7 +175,6 @@ export const namedWeeks = {
     deploy({ version: 2, flaw: 'recovers', recoversAfterMs: 70_000, undoes: 'data' }),
   ),
   'rows and photos come back from one instant': failingWithPhotos,
-  'rows and photos that were taken in turn do not go back unasked': { ...failingWithPhotos, isOld: true, oldLevel: 9 },
   'a rollback can be undone although its volume takes long to copy': {
     ...large({ copy: 70 }, replicated, deploy({ ...replicated, version: 2 }), dataRollback),
     peers: 2,

@@ -3,7 +3,7 @@
 import { objectKey, peerId } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import type { FloatingIp } from '../../../cluster/objects/network/floating-ip.ts';
-import { checksIn, isStopping } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn, isStopping } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { owningPeer } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';

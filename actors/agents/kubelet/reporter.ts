@@ -6,7 +6,7 @@
 
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { conditionOf, nodeLostCondition } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import type { Node, Pod, PodStatus } from '../../../cluster/objects/types.ts';
 import { objectKey, uid as asUid } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';

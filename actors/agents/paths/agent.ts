@@ -1,6 +1,5 @@
 // Probes the paths to other nodes' pods, tells the other agents which nodes to avoid, and reports what is broken.
-// It also publishes the node's place in the network. It works without a quorum, from the feature level at which all
-// members take part.
+// It also publishes the node's place in the network. It works without a quorum.
 
 import { sameContent } from '../../../cluster/canonical.ts';
 import { pathLimits } from '../../../cluster/limits/paths.ts';

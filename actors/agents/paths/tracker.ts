@@ -1,7 +1,7 @@
 // This node's view of its paths: runs the rounds of probes and the connection tests, and keeps their verdicts.
 
 import { pathLimits } from '../../../cluster/limits/paths.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { describePaths } from '../../../cluster/objects/network/path-report.ts';
 import type { BrokenPath } from '../../../cluster/objects/network/path-report.ts';
 import type { PathsPort, PathTarget } from '../../../cluster/ports/paths.ts';

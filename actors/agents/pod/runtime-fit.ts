@@ -13,7 +13,7 @@ type Labels = Readonly<Record<string, string>> | undefined;
 
 export const runtimeLabel = 'shoal.dev/runtime';
 
-/** `docker` or `process`. It is read from `nodeInfo`, because nodes of older releases have no label. */
+/** `docker` or `process`. */
 export function runtimeOf(nodeInfo: Labels): string | undefined {
   return /^([a-z]+):\/\//.exec(nodeInfo?.['containerRuntimeVersion'] ?? '')?.[1];
 }

@@ -15,7 +15,6 @@ import { savedNames } from './save-tasks.ts';
 import { roundAfterFailure, tableField } from './table-tasks.ts';
 import { copyHere } from './view.ts';
 import type { Memory, Task, View } from './view.ts';
-import { blamesNode } from '../../../cluster/protocol/old-peers.ts';
 
 export function storeTasks(view: View): readonly Task[] {
   const {
@@ -30,7 +29,7 @@ export function storeTasks(view: View): readonly Task[] {
   if (store !== null && store.copy !== copy?.id) return [{ key: 'store', command: { call: 'close-store' } }];
   if (record === null || copy === undefined) return [];
   // The old address may still work, so a member keeps it until it fails. Without writes, only a comparison shows that.
-  const hasFailed = copy.fault !== null || (record.comparison !== null && blamesNode(record.comparison, node));
+  const hasFailed = copy.fault !== null || record.comparison?.blamedNode === node;
   if (store === null || (store.hasMoved && (copy.role !== 'member' || hasFailed))) {
     // The leader learns of a copy's first run before anything is written to it.
     return [

@@ -3,7 +3,7 @@
 import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
 import { memoize } from '../../../cluster/memoize.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { internalAddress, zoneLabel } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';

@@ -134,7 +134,6 @@ export function evict(
 
 /** Whether the pod is only leaving because of Shoal's short default toleration of a silent node. */
 function isKeptUntilReplaced(state: State, pod: Pod, taints: readonly Taint[]): boolean {
-  // A leader of an earlier release would count the pod, and delete its replacement.
   if (!replacesFirst(timingsOf(state))) return false;
   if (!isReplaceable(pod) || get(state, fenceLeaseKey(pod.metadata.uid)) !== null) return false;
   const defaults = defaultTolerationsOf(state, pod);

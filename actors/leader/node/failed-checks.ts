@@ -4,7 +4,7 @@
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { isReplaceable } from '../../../cluster/objects/records/applications/outages.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { podsOnNode } from '../../../cluster/state/query.ts';

@@ -5,7 +5,7 @@ import { objectKey, peerId } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { localDataAnnotation, localDataOf } from '../../../cluster/objects/kinds/pod-data.ts';
 import { controllerOf, keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isInMaintenance, isReplaceable, isRestarting } from '../../../cluster/objects/records/applications/outages.ts';

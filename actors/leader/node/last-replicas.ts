@@ -4,7 +4,7 @@
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isRestarting } from '../../../cluster/objects/records/applications/outages.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';

@@ -6,7 +6,7 @@
 // keep the old deadline.
 
 import { conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
-import { failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import { updateOp, resources } from '../../../cluster/objects/objects.ts';
 import { isAhead, parseTime, rfc3339 } from '../../../cluster/objects/values/time.ts';

@@ -5,7 +5,7 @@
 import type { Beat, Liveness } from '../../../cluster/protocol/gossip.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { failoverLimits } from '../../../cluster/limits/failover.ts';
-import { checksIn, failedChecksOf } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn, failedChecksOf } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { deleteOp, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { objectKey, peerId, splitKey } from '../../../cluster/ids.ts';

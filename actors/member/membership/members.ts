@@ -94,7 +94,10 @@ export function createMembers(core: Core, consensus: Replication['log'], spread:
   /** On the leader: proposes the next step, if there is one and none is under way. */
   function review(): void {
     if (!leads() || !committed) return;
-    if (isOpening(core.state) && activation.agreed(members) !== null) return raiseLevel();
+    if (isOpening(core.state)) {
+      activation.tick(members);
+      if (activation.agreed(members) !== null) return raiseLevel();
+    }
     const live = new Set(spread.live());
     const caughtUp: CaughtUp = new Map(members.map(({ id }) => [id, fitFrom(id)] as const));
     for (const wish of wishes.current()) {

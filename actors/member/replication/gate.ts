@@ -6,7 +6,6 @@
 import type { Index, PeerId } from '../../../cluster/ids.ts';
 import { budgetLimits, reserves } from '../../../cluster/limits/budget.ts';
 import { bytesText } from '../../../cluster/objects/values/amounts.ts';
-import { stateIsFull } from '../../../cluster/protocol/not-appended.ts';
 import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
 import { stateBytes, stateLimit } from '../../../cluster/state/capacity.ts';
 import { withoutDeltas } from '../../../cluster/state/deltas.ts';
@@ -149,7 +148,7 @@ const textOf = ({ origin, incarnation, sequence }: CommandId): string => `${orig
 function noRoom(bytes: number, limit: number, party?: string): NoRoom {
   const cause = party === undefined ? "this write doesn't fit" : `${party} has had its share of the reserve`;
   const message =
-    `${stateIsFull}: it takes ${bytesText(bytes)} of ${bytesText(limit)}, and ${cause}. ` +
+    `the cluster's state is full: it takes ${bytesText(bytes)} of ${bytesText(limit)}, and ${cause}. ` +
     'Delete some objects, or restart the smallest member with more memory; `shoal status` names what takes the most';
   return { code: party === undefined ? 'StateFull' : 'ShareUsed', message };
 }

@@ -41,7 +41,6 @@ import { createTimeline } from './timeline.ts';
 import type { Timeline } from './timeline.ts';
 import { createWitnessLinks } from './witness-links.ts';
 import type { WitnessLinks } from './witness-links.ts';
-import { codeOf } from '../../../cluster/protocol/old-peers.ts';
 import type { NoRoom } from '../../../cluster/protocol/not-appended.ts';
 
 export type ReplicationMessage = Extract<
@@ -314,7 +313,7 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         // The sender answers its client only after applying, so tell it about the commit without delay.
         return consensus.feed({ type: 'hurry', peer: from });
       case 'not-appended': {
-        const code = codeOf(message);
+        const { code } = message;
         if (from === target && code !== 'Retry')
           return commands.refused(message.ids, { code, message: message.reason });
         // These commands are sent again when the leader changes, or at the next retry.

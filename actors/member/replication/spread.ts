@@ -21,7 +21,7 @@ import type {
 import { limits } from '../../../cluster/limits.ts';
 import { healthLimits } from '../../../cluster/limits/health.ts';
 import type { NodeCheck } from '../../../cluster/objects/records/nodes/node-checks.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import type { Entry, LogEvent, LogMember } from '../../../cluster/protocol/log.ts';
 import type { PeerMessage } from '../../../cluster/messages.ts';
 import { encodeFeed } from '../../../cluster/wire.ts';

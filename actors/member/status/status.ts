@@ -11,7 +11,7 @@ import { backupProblems, backupStatuses } from './backups/backup-status.ts';
 import { unsavedProblems } from './backups/unsaved-problems.ts';
 import { certificateProblems, certificateStatuses } from './ingress/certificate-problems.ts';
 import { problemsOf } from './problems.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { releaseOfNode } from '../../../cluster/objects/records/nodes/node-release.ts';
 import { nodeOf } from './nodes/member-nodes.ts';
 import { upgradeStatus } from './nodes/upgrade-status.ts';

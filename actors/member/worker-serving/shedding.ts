@@ -5,7 +5,7 @@ import type { PeerId } from '../../../cluster/ids.ts';
 import { workerLimits } from '../../../cluster/limits/workers.ts';
 import { workerRecords } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
+import { checksIn } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import { isNodeBehindNat } from '../../../cluster/state/nodes/nat.ts';
 import type { Core } from '../../core/core.ts';
 import { knownMembers } from './cluster.ts';

@@ -3,9 +3,8 @@
 
 import type { PeerId } from '../../../cluster/ids.ts';
 import { healthLimits } from '../../../cluster/limits/health.ts';
-import { describeFinding, fixes } from '../../../cluster/objects/records/nodes/node-checks.ts';
+import { checksIn, describeFinding, fixes } from '../../../cluster/objects/records/nodes/node-checks.ts';
 import type { Finding, NodeCheck } from '../../../cluster/objects/records/nodes/node-checks.ts';
-import { checksIn } from '../../../cluster/protocol/old-peers.ts';
 import type { Beat } from '../../../cluster/protocol/gossip.ts';
 import type { Agents } from '../../agents/agents.ts';
 import type { RuntimeCalls } from '../../agents/runtime.ts';

@@ -1,4 +1,4 @@
-// PodResize: refuses a resize that the pod's node could never grant, or that a node of an older release would ignore.
+// PodResize: refuses a resize that the pod's node could never grant.
 
 import { objectKey } from '../../ids.ts';
 import { requestOf } from '../../objects/kinds/requests.ts';

@@ -31,9 +31,7 @@ export interface RotationStart {
 
 type Creation = Pick<RotationStart, 'draw' | 'nowWallMs'>;
 
-/**
- * Announces the next CA. Null if the state has no CA, or if members of an older release would ignore the announcement.
- */
+/** Announces the next CA. Null if the state has no CA. */
 export function announceAuthority(
   state: State,
   creation: Creation,

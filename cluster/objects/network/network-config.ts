@@ -16,7 +16,6 @@ import { formatIpv6, parseIpv6Range } from '../values/ipv6.ts';
 export const networkBackends = ['adaptive', 'wireguard', 'auto', 'vxlan'] as const;
 export type NetworkBackend = (typeof networkBackends)[number];
 
-/** Earlier releases read these two as `auto`, so they need feature level 3. */
 export const usesWireguard = (backend: string | null | undefined): backend is 'adaptive' | 'wireguard' =>
   backend === 'adaptive' || backend === 'wireguard';
 

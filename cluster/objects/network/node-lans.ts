@@ -24,7 +24,7 @@ export function withLans(node: Node, lans: readonly Lan[] | null): Node {
   return { ...node, metadata: { ...metadata, annotations: { ...metadata.annotations, [lansAnnotation]: text } } };
 }
 
-/** The LANs that the node is on. Null if the node has published nothing, as with an older release. */
+/** The LANs that the node is on. Null if the node has published nothing. */
 export function lansOf({ metadata }: Node): readonly Lan[] | null {
   return (
     metadata.annotations?.[lansAnnotation]?.split(',').flatMap((entry) => {

@@ -21,13 +21,13 @@ export interface DeployFacts {
   readonly level: number;
   /** The ports that a load balancer of the namespace can't have, such as `22/TCP`, and who uses each. */
   readonly takenPorts: Readonly<Record<string, string>>;
-  /** Who is asking. Release 0.9.0 doesn't say. */
+  /** Who is asking. */
   readonly user?: string | undefined;
-  /** The ranges of pods' addresses, in CIDR notation. Release 0.9.0 doesn't say. */
+  /** The ranges of pods' addresses, in CIDR notation. */
   readonly podRanges?: readonly string[] | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
-  /** Whether the project is closed to its neighbours, or should be. Release 0.10.0 doesn't say. */
+  /** Whether the project is closed to its neighbours, or should be. */
   readonly closing?: Closing | undefined;
 }
 

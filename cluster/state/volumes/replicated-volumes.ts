@@ -28,7 +28,6 @@ import { doubtText } from '../../objects/records/volumes/volume-doubt.ts';
 import type { Doubt } from '../../objects/records/volumes/volume-doubt.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
-import { isPortUnreachable } from '../../protocol/old-peers.ts';
 
 export const recordOf = (state: State, volume: string): VolumeRecord | null =>
   get<VolumeRecord>(state, recordKey(volume));
@@ -246,7 +245,7 @@ function copyHealth(state: State, record: VolumeRecord, copy: Copy): CopyHealth 
   });
   const failing = (found: CopyHealth['state'], failure: CopyFailure | null): CopyHealth => ({
     ...is(found, failure?.message),
-    ...(failure !== null && isPortUnreachable(failure) && { isUnreachable: true }),
+    ...(failure?.isUnreachable === true && { isUnreachable: true }),
   });
   const node = get<Node>(state, objectKey(resources.nodes, '', name));
   if (node === null) return is('Offline', 'its node has left the cluster');

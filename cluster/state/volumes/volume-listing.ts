@@ -18,11 +18,10 @@ export const volumesPath = '/shoal/v1/volumes';
 export interface VolumeList {
   readonly volumes: readonly VolumeSummary[];
   readonly tasks: readonly TaskSummary[];
-  /** Absent before release 0.4.0. */
   readonly leftovers?: readonly Leftover[];
-  /** Whether each node can hold copies. Absent in older releases. */
+  /** Whether each node can hold copies. */
   readonly nodes: readonly { readonly name: string; readonly problem: string | null }[];
-  /** Set from feature level 8 on, if the cluster has exactly two servers, and either can go on without the other. */
+  /** Set if the cluster has exactly two servers, and either can go on without the other. */
   readonly pair?: Pair;
   /** Set if a salvage may ask for `split`. */
   readonly canSplit?: true;

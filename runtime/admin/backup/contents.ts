@@ -76,7 +76,7 @@ export interface SaveOptions extends TaskWatch {
 export async function saveContents(client: RawClient, options: SaveOptions): Promise<Contents> {
   const { pauseMsMax, signal } = options;
   const plan = await fetchPlan(client);
-  const tags = [...(options.tags ?? []), ...(plan.cluster ? [clusterTag(plan.cluster.id)] : [])];
+  const tags = [...(options.tags ?? []), clusterTag(plan.cluster.id)];
   const claims: SavedClaim[] = [];
   const images: SavedImages[] = [];
   const missing: string[] = [];
@@ -163,7 +163,7 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
     namespace: string,
     group: readonly PlannedClaim[],
   ): Promise<Map<string, BackupEnd | Error>> {
-    if (group.length < 2 || plan.takesJointly !== true || pauseMsMax === 0) return new Map();
+    if (group.length < 2 || pauseMsMax === 0) return new Map();
     const results = await runJointBackup(client, group.map(requestFor), options).catch(({ message }: Error) => {
       if (!causes.has(namespace)) causes.set(namespace, message);
       return new Map<string, BackupEnd | Error>();
@@ -197,7 +197,7 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
   await saveNamespaces(wanted);
   // After a restore in place meanwhile, some snapshots would be of the old volumes and some of the new.
   const replaced: PlannedClaim[] = [];
-  for (const planned of (await fetchPlan(client)).claims ?? []) {
+  for (const planned of (await fetchPlan(client)).claims) {
     const index = claims.findIndex((each) => claimText(each) === planned.claim && each.volume !== planned.volume);
     if (index === -1 || planned.fate === 'excluded') continue;
     claims.splice(index, 1);
@@ -208,10 +208,8 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
   // Last, and from a new plan, because the state that follows must not name a newer image.
   const latest = await fetchPlan(client);
   await saveImages(latest.images);
-  // Not a failure: a backup must be possible before an upgrade is finished.
-  missing.push(...(latest.leftOut ?? []));
   const tried = new Set([...claims.map(claimText), ...failed.map(({ claim }) => claim)]);
-  const others = (latest.claims ?? [])
+  const others = latest.claims
     .filter(({ claim }) => !tried.has(claim))
     .map((each) => leftOut(each, plan, options.claims !== undefined));
   const listed = (fate: PlannedClaim['fate']): UnsavedClaim[] =>
@@ -271,18 +269,16 @@ export const notesOf = (contents: Contents | undefined): Pick<BackupOutcome, 'sk
 
 /** The same for a schedule that saves only the state. */
 export async function notesWithoutRepository(client: RawClient): Promise<Pick<BackupOutcome, 'skipped'>> {
-  const { claims = [] } = await fetchPlan(client);
+  const { claims } = await fetchPlan(client);
   const skipped = claims
     .filter(({ fate }) => fate !== 'excluded')
     .map(({ claim }) => ({ claim, reason: noRepository }));
   return skipped.length === 0 ? {} : { skipped: skipped.slice(0, backupLimits.skippedMax) };
 }
 
-/** Asks the peer what a backup would hold. Empty if the peer is too old to plan. */
+/** Asks the peer what a backup would hold. */
 export async function fetchPlan(client: RawClient): Promise<BackupPlan> {
-  const { status, body } = await client.send('GET', `${backupPath}/plan`);
-  if (status === 404 || status === 409) return { nodes: [], images: [] };
-  return status === 200 ? (JSON.parse(body) as BackupPlan) : client.json('GET', `${backupPath}/plan`);
+  return client.json('GET', `${backupPath}/plan`);
 }
 
 /** For a backup from before release 0.10.0, which saved one claim after the other. */

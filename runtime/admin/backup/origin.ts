@@ -1,11 +1,8 @@
 // Tells which cluster a backup comes from, so that a restore never takes another cluster's data by accident.
 
-import { buffer } from 'node:stream/consumers';
 import type { Repository } from '../../../cluster/objects/records/backups/volume-task.ts';
-import { backupPath } from '../../../cluster/protocol/backups.ts';
 import { identityOf } from '../../../cluster/state/backups/restore.ts';
 import type { ClusterIdentity } from '../../../cluster/objects/records/backups/backup-record.ts';
-import { decodeState } from '../../../cluster/state/snapshot.ts';
 import type { RawClient } from '../../client/requests.ts';
 import { fetchPlan } from './contents.ts';
 import { stampOf } from './directory.ts';
@@ -88,10 +85,5 @@ export async function identify(
 }
 
 export async function fetchIdentity(client: RawClient): Promise<ClusterIdentity> {
-  const { cluster } = await fetchPlan(client);
-  if (cluster !== undefined) return cluster;
-  // A peer before release 0.5.0 doesn't say.
-  const state = decodeState(await buffer(await client.stream(backupPath)));
-  if ('refusal' in state) throw new Error(`can't tell which cluster this is: ${state.refusal}`);
-  return identityOf(state);
+  return (await fetchPlan(client)).cluster;
 }

@@ -33,12 +33,8 @@ const otherCopiesMsMax = 10 * 60_000;
 
 export async function listPoints(scope: PointScope): Promise<PointList> {
   return send<PointList>(scope, 'GET', '').catch((error: unknown) => {
-    if (!(error instanceof ApiError) || ![403, 404].includes(error.code)) throw error;
-    return {
-      points: [],
-      restore: null,
-      obstacle: 'restore points need release 0.7.0 on the cluster, and rights to its claims',
-    };
+    if (!(error instanceof ApiError) || error.code !== 403) throw error;
+    return { points: [], restore: null, obstacle: "restore points need rights to the project's claims" };
   });
 }
 

@@ -13,7 +13,7 @@ import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/o
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
-import { evictionObstacle, isHopelessEviction } from '../../../cluster/protocol/old-peers.ts';
+import { nodeIsNeeded, noNodeForCopy } from '../../../cluster/protocol/dependencies.ts';
 import { budgetObstacle, closedBudgetWarnings, nameOf } from './budgets.ts';
 import { graceSecondsOf, jobRunnersAmong, slowStopNotes } from './slow-stops.ts';
 import { insist } from './site.ts';
@@ -310,8 +310,9 @@ async function tryEviction({ api }: ChoreContext, pod: Pod): Promise<string | nu
   } catch (error) {
     if (!(error instanceof ApiError) || ![404, 409, 429].includes(error.code)) throw error;
     if (error.code !== 429) return (await api.get(pod))?.metadata.uid === uid ? error.message : null;
-    const reason = evictionObstacle(error);
-    if (isHopelessEviction(error)) throw new Error(reason, { cause: error });
+    const reason = refusalReason(error);
+    const isHopeless = error.details?.causes?.some((cause) => cause.reason === noNodeForCopy) === true;
+    if (isHopeless) throw new Error(reason, { cause: error });
     return `pod ${nameOf(pod)} can't be evicted: ${reason}`;
   }
 }
@@ -320,4 +321,10 @@ async function tryEviction({ api }: ChoreContext, pod: Pod): Promise<string | nu
 async function allSettled(work: readonly Promise<void>[]): Promise<void> {
   await Promise.allSettled(work);
   await Promise.all(work);
+}
+
+/** Why an eviction was refused, without the advice for kubectl. A budget's refusal has only Kubernetes' own sentence. */
+export function refusalReason({ details, message }: Pick<ApiError, 'details' | 'message'>): string {
+  const cause = details?.causes?.find(({ reason }) => reason === nodeIsNeeded);
+  return cause?.message ?? message.replace(/^Cannot evict pod as /, '');
 }

@@ -1,11 +1,8 @@
 // Judges from a cluster's status whether a node may be restarted, and whether it has come back.
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
-import { isAboutNode } from '../../../cluster/protocol/old-peers.ts';
 
-/** Earlier releases report no problems. */
-export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'members' | 'workers'> &
-  Partial<Pick<PeerStatus, 'problems'>>;
+export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'members' | 'workers' | 'problems'>;
 
 const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeDeleted'];
 
@@ -13,7 +10,7 @@ const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeD
 export function problemOf(status: ClusterStatus, node: string, version?: string): string | null {
   const peer = [...status.members, ...(status.workers ?? [])].find(({ name }) => name === node);
   if (peer === undefined) return `${node} is not in the cluster`;
-  const problem = status.problems?.find((each) => failures.includes(each.reason) && isAboutNode(each, node));
+  const problem = status.problems.find((each) => failures.includes(each.reason) && each.subject === `node/${node}`);
   if (problem !== undefined) return problem.message.replace(/\.$/, '');
   if (peer.liveness !== 'alive') return `${node} is unreachable`;
   if ('ready' in peer && !peer.ready) return `${node} is not ready`;

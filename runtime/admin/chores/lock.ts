@@ -30,7 +30,6 @@ export async function lockChores(site: ChoreContext, kind: ChoreSpec['kind'], pr
   const lock = await acquireLock(site.api.with({ timeoutMs: renewalTimeoutMs, signal: stopped.signal }), {
     scope: choresScope,
     holder: `shoal ${kind}`,
-    hasFences: true,
     preempts,
     lostText:
       'this command has stopped, because its chore was cancelled, timed out, or made way for another command. See `shoal status`.',

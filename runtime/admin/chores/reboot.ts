@@ -26,7 +26,7 @@ import { missingCopy, replicatedVolumesOf, unsyncedCopies } from './volumes.ts';
 import { obstacleTo, problemOf } from './health.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import { takesPods } from '../../../cluster/state/nodes/servers.ts';
-import { mayBeShuttingDown, rebootMarkOf } from '../../../cluster/objects/records/nodes/chores.ts';
+import { rebootMarkOf } from '../../../cluster/objects/records/nodes/chores.ts';
 import { LockLost } from '../../client/lock.ts';
 import { runChore } from './chore.ts';
 import type { Chore, RepeatFlags } from './chore.ts';
@@ -199,7 +199,7 @@ async function planTurn(site: ChoreContext, host: Host): Promise<Turn> {
 
 /** A drain fetches the images that it needs while the node is still up, and data that no claim uses stops nothing. */
 async function stayingOn(site: ChoreContext, node: string): Promise<Dependency[]> {
-  return ((await dependenciesOn(site, node)) ?? []).filter(
+  return (await dependenciesOn(site, node)).filter(
     ({ kind, subject }) =>
       kind !== 'grant' && kind !== 'image' && !(kind === 'local-data' && subject.startsWith('volume/')),
   );
@@ -273,7 +273,6 @@ async function takeTurn({ chore, options, run, volumes }: Round, turn: Turn): Pr
   const progress = { run, atMs: site.clock.wallMs(), boot: host.boot };
   await chore.recordReboot({ node, ...progress });
   await markNode(site, node, { progress, heldFromMs: heldFromMs() });
-  await refuseOtherReboot(site, node);
   await chore.confirmLock();
   await reboot(site, host, options.timeoutMs);
   if (oldKernel !== null) report(describeKernel(oldKernel, await host.kernel()));
@@ -301,18 +300,6 @@ async function patch(chore: Chore, node: string, runScript: () => Promise<void>)
 
 const describeKernel = (before: string, after: string): string =>
   before === after ? `its kernel is still ${after}` : `its kernel was ${before}, and is now ${after}`;
-
-/**
- * Guards against a command without the lock: one of 0.8.0, or any below feature level 9. Each command marks its node
- * before it looks, so of two that run at once, at least one sees the other.
- */
-async function refuseOtherReboot(site: ChoreContext, node: string): Promise<void> {
-  const other = (await nodesOf(site)).find(
-    (each) => each.metadata.name !== node && mayBeShuttingDown(each, site.clock.wallMs()),
-  );
-  if (other !== undefined)
-    throw new Error(`another command is rebooting ${other.metadata.name}; try again when it has finished.`);
-}
 
 /**
  * Returns a function that waits for the work that a reboot would destroy, and resolves with whether there was any.

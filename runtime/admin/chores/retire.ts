@@ -147,14 +147,13 @@ async function factsOf(site: ChoreContext, leaving: readonly string[]): Promise<
   const nodes = await nodesOf(site);
   const status = await statusOf(site);
   const answers = await Promise.all(leaving.map((node) => dependenciesOn(site, node, leaving)));
-  const isTooOld = answers.includes(null);
-  const dependencies = isTooOld ? await localDataOn(site, leaving) : answers.flatMap((items) => items ?? []);
+  const dependencies = answers.flat();
   return { leaving, nodes, status, dependencies, storage: await volumesOf(site) };
 }
 
 /** The cluster lets a forced node take anything along, such as a claim that was moved to it after the plan. */
 async function unplannedLoss(site: ChoreContext, node: string, planned: readonly Dependency[]): Promise<string | null> {
-  const loss = (await dependenciesOn(site, node))?.find(
+  const loss = (await dependenciesOn(site, node)).find(
     (each) => isOnlyCopy(each) && !planned.some(({ subject }) => subject === each.subject),
   );
   return loss === undefined ? null : `more would be lost than planned: ${loss.message}`;
@@ -167,17 +166,6 @@ export const awaitRemoval = (site: ChoreContext, node: string): Promise<void> =>
     const isListed = [...members, ...workers].some(({ name }) => name === node);
     return isListed || (await site.api.get(nodeNamed(node))) !== null ? `${node} is still in the cluster` : null;
   });
-
-/** For a cluster that is too old to say what depends on a node. Such a cluster protects only its replicated volumes. */
-export async function localDataOn(site: ChoreContext, nodes: readonly string[]): Promise<Dependency[]> {
-  return (await volumesOf(site)).volumes.flatMap(({ type, name, claim, copies, temporary }): Dependency[] => {
-    const node = copies[0]?.node ?? '';
-    if (type !== 'local' || temporary || !nodes.includes(node)) return [];
-    const message = `The only copy of claim ${claim} is on ${node}.`;
-    const volume = { name, copiesElsewhere: 0 };
-    return [{ node, kind: 'local-data', subject: `claim/${claim}`, volume, message, fix: '', isChosen: false }];
-  });
-}
 
 function shrinkVolumes(
   site: ChoreContext,
@@ -222,7 +210,7 @@ async function drainAndRemove(
   }
   await cordon(true);
   try {
-    const staying = (await dependenciesOn(site, node))?.filter(({ kind }) => kind === 'pod') ?? [];
+    const staying = (await dependenciesOn(site, node)).filter(({ kind }) => kind === 'pod');
     const unplanned = staying.filter(({ subject }) => !warned.some((each) => each.subject === subject));
     if (unplanned.length > 0) await askToStop(unplanned.map(({ message, fix }) => `${message} ${fix}`).join('\n'));
     warned.push(...unplanned);

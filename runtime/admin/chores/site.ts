@@ -6,7 +6,7 @@ import { dependenciesPath } from '../../../cluster/protocol/dependencies.ts';
 import type { Dependency } from '../../../cluster/protocol/dependencies.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volumes/volume-listing.ts';
-import { ApiError, nullIfMissing } from '../../../sdk/client.ts';
+import { ApiError } from '../../../sdk/client.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 import { until } from '../../client/waiting.ts';
 import type { Clock } from '../../client/waiting.ts';
@@ -107,19 +107,16 @@ export async function volumesOf({ api }: ChoreContext): Promise<VolumeList> {
   return api.request<VolumeList>('GET', volumesPath);
 }
 
-/**
- * What depends on `node`, given that the nodes in `leaving` are removed too. Null if the member that answers predates
- * 0.6.0.
- */
+/** What depends on `node`, given that the nodes in `leaving` are removed too. */
 export async function dependenciesOn(
   { api }: ChoreContext,
   node: string,
   leaving: readonly string[] = [],
-): Promise<readonly Dependency[] | null> {
+): Promise<readonly Dependency[]> {
   const others = leaving.filter((each) => each !== node);
   const query = others.length === 0 ? '' : `?${new URLSearchParams({ with: others.join(',') })}`;
   const answer = api.request<{ items: Dependency[] }>('GET', `${dependenciesPath}/${encodeURIComponent(node)}${query}`);
-  return (await answer.catch(nullIfMissing))?.items ?? null;
+  return (await answer).items;
 }
 
 export const isOnlyCopy = ({ kind }: Dependency): boolean => kind === 'local-data' || kind === 'last-copy';

@@ -9,6 +9,7 @@ import type { HttpRequest, HttpResponse } from '../../../sdk/environment.ts';
 import type { KubeconfigFlags } from '../../client/kubeconfig-choice.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
+import { OldCluster } from '../../client/old-cluster.ts';
 import { NoAnswer, sendPatiently } from '../../client/repeats.ts';
 import { sendRequest } from '../../client/transport.ts';
 import type { TransportOptions, Answer, WriteGuard } from '../../client/transport.ts';
@@ -42,6 +43,7 @@ export async function openApi(endpoints: () => readonly Endpoint[]): Promise<Cho
     const asked = (current ??= await choose(endpoints()));
     if (asked === null) throw new NoAnswer('no member of the cluster answers', false);
     const response = await sendRequest(asked, given, limitedTo(timeoutMs)).catch((error: unknown) => {
+      if (error instanceof OldCluster) throw error;
       current = null;
       throw new NoAnswer(messageOf(error), true);
     });

@@ -85,29 +85,15 @@ async function replicateClaims(
     if (isGiven === true) site.print('No claim is moved, because the cluster has too few servers.');
     return [];
   }
-  const moveNext = pacedMoves(site, move);
-  const claims = await unchosenClaims(site);
-  if (claims !== null || isGiven !== true) return moveClaims(claims ?? [], moveNext, isGiven);
-  async function afterUpgrade(): Promise<void> {
-    const found = await unchosenClaims(site);
-    if (found === null) throw new Error('--move-claims needs this release on every member; name them all');
-    for (const claim of found) await moveNext(claim);
-  }
-  return [
-    {
-      lines: ['move local claims to replicated volumes; their pods stop while the busy files are copied'],
-      run: afterUpgrade,
-    },
-  ];
+  return moveClaims(await unchosenClaims(site), pacedMoves(site, move), isGiven);
 }
 
-/** The claims that are local only because the cluster was small. Null if it is too old to tell. */
-async function unchosenClaims(site: ChoreContext): Promise<string[] | null> {
+/** The claims that are local only because the cluster was small. */
+async function unchosenClaims(site: ChoreContext): Promise<string[]> {
   const local = (await volumesOf(site)).volumes.filter(({ type, temporary }) => type === 'local' && !temporary);
   const claims: string[] = [];
   for (const node of new Set(local.flatMap(({ copies }) => copies.map((copy) => copy.node)))) {
     const dependencies = await dependenciesOn(site, node);
-    if (dependencies === null) return null;
     claims.push(...claimsAmong(dependencies.filter(({ kind, isChosen }) => kind === 'local-data' && !isChosen)));
   }
   return claims.filter((claim) => local.some((volume) => volume.claim === claim));

@@ -92,10 +92,10 @@ export const factsWithoutCluster = (namespace: string, choice: ClassChoice): Clu
   trialNamespace: namespace,
 });
 
-/** A user who may not read the facts gets those that hold in every cluster. */
+/** Without the facts, as for a user who may not read them, it gives those that hold in every cluster. */
 export async function askDeployFacts(client: Client, namespace: string): Promise<DeployFacts> {
   return client.request<DeployFacts>('GET', `${deployFactsPath}/${namespace}`).catch((error: unknown) => {
-    if (error instanceof ApiError && error.code === 403) return { level: assumedLevel, takenPorts: {} };
+    if (error instanceof ApiError && [403, 404].includes(error.code)) return { level: assumedLevel, takenPorts: {} };
     throw error;
   });
 }

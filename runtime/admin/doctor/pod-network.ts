@@ -19,7 +19,6 @@ import { vxlanOverhead } from '../../network/podnetwork/topology.ts';
 import { initialNetworkConfig } from '../../peer/network-settings.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { runningPeer } from '../../host/pid.ts';
-import { partsOfProblem } from '../../../cluster/protocol/old-peers.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
@@ -40,7 +39,7 @@ export async function checkPaths(dir: string): Promise<Finding[]> {
   if (status?.probesPaths !== true) return [];
   const broken = status.problems
     .filter(({ reason }) => reason === 'BrokenPath')
-    .map(partsOfProblem)
+    .flatMap(({ parts }) => parts ?? [])
     .map(({ cause, fix }) => warn(cause, fix));
   return broken.length > 0 ? broken : [ok("no node reports a broken path, or one too narrow for the pods' MTU")];
 }

@@ -6,7 +6,6 @@ import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { openRequest } from '../../client/open-request.ts';
 import type { Chunks } from '../../engines/images/store/streams.ts';
-import { lacksImageStore } from '../../../cluster/protocol/old-peers.ts';
 
 /** Another peer, or the same one a moment later, may succeed. */
 export class PeerFailure extends Error {
@@ -65,9 +64,6 @@ function decode(status: number, answer: string): unknown {
   if (status === 401)
     throw new Error('Unauthorized: this kubeconfig has expired or was revoked; copy a new one from a member');
   const message = messageIn(answer) ?? `HTTP status ${status}`;
-  if (status === 404 && lacksImageStore(message)) {
-    throw new Error('this cluster has no image store; it needs Shoal 0.3.0 or later');
-  }
   throw status >= 500 || status === 429 ? Object.assign(new PeerFailure(message), { status }) : new Error(message);
 }
 

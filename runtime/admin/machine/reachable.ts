@@ -28,7 +28,7 @@ const { ok, warn, fail } = findingsOf('address');
 
 /**
  * Checks that a member can reach this machine. Null if there is nothing to tell: the member is on this machine, doesn't
- * answer, or runs an older release.
+ * answer.
  */
 export async function checkReachable(member: string, joiner: Joiner): Promise<Finding | null> {
   const ip = await lookup(hostOf(member), 4).then(

@@ -1,5 +1,6 @@
 // Decides what `shoal add` does to each machine, and in which order.
 
+import { previousRelease } from '../../../cluster/release.ts';
 import { withoutCredentials } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Repository } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { differingKeys, networkFlags, networkSettingsIn } from '../chores/network.ts';
@@ -42,9 +43,6 @@ export interface Plan {
   readonly reunion?: readonly string[];
   readonly backup?: BackupSource | undefined;
 }
-
-/** The first release whose `shoal install` has the flags that `shoal add` passes. */
-const oldestVersion = '0.3.0';
 
 export const hasJoined = ({ settings }: Survey): boolean => settings?.membership === 'member';
 
@@ -113,7 +111,7 @@ function runtimeOf(survey: Survey): string {
 /** Null if the machine has this version or a newer one. It stays with the format that it has. */
 function chooseRelease({ arch, has, shoal }: Survey, releases: readonly ReleaseFile[]): ReleaseFile | null {
   const version = releases[0]?.version;
-  if (shoal !== null && compareVersions(shoal.version, version ?? oldestVersion) >= 0) return null;
+  if (shoal !== null && compareVersions(shoal.version, version ?? previousRelease.version) >= 0) return null;
   const formats =
     shoal?.path === installPaths.deb
       ? ['deb']

@@ -1,7 +1,7 @@
 // Finds the dead nodes whose place new machines take, before anything is installed.
 
 import { refuseMisnamed } from '../chores/health.ts';
-import { awaitRemoval, localDataOn } from '../chores/retire.ts';
+import { awaitRemoval } from '../chores/retire.ts';
 import { dependenciesOn, insist, isOnlyCopy, statusOf, waitFor } from '../chores/site.ts';
 import type { ChoreContext } from '../chores/site.ts';
 import type { Step } from '../chores/steps.ts';
@@ -47,7 +47,7 @@ async function removal(site: ChoreContext, node: string, isNamed: boolean): Prom
     throw new Error(
       `${node} can't be replaced without a quorum; if most machines are lost, run \`shoal recover\` first`,
     );
-  const lost = ((await dependenciesOn(site, node)) ?? (await localDataOn(site, [node]))).filter(isOnlyCopy);
+  const lost = (await dependenciesOn(site, node)).filter(isOnlyCopy);
   if (lost.length > 0) {
     const data = lost.map(({ message }) => message).join(' ');
     throw new Error(`nothing was changed. ${data} To give that data up, first run \`shoal leave ${node} --force\`.`);

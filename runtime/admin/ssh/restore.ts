@@ -9,7 +9,6 @@ import type { BackupSource } from './plan.ts';
 import { inScratchFolder, locked } from './provision.ts';
 import { memberOf } from './session.ts';
 import type { Session } from './session.ts';
-import { isRestoreAdvice } from '../../../cluster/protocol/old-peers.ts';
 
 /** Refuses to restore over or beside a running cluster, and lets the new one take the lost one's place in the kubeconfig. */
 export function prepareRestore(session: Session, { repository }: BackupSource): void {
@@ -62,8 +61,6 @@ export async function restorePeer(
   const restore = [...command, ...choice, '--no-start'].map(shellWord).join(' ');
   await machine.run(locked(inScratchFolder(`eval "$(cat)"; ${restore} --key-file "$work/key"`)), {
     input: [secrets.join('\n')],
-    onLine(line) {
-      if (!isRestoreAdvice(line)) report(line);
-    },
+    onLine: report,
   });
 }

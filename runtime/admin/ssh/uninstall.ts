@@ -11,7 +11,6 @@ import { locked } from './provision.ts';
 import { memberOf, nodeOf } from './session.ts';
 import type { Machine } from './session.ts';
 import { surveyMachine } from './survey.ts';
-import { compareVersions } from './releases.ts';
 
 /** Refuses a machine that isn't one of the `leaving` nodes of the cluster with this CA. */
 export async function planUninstall(
@@ -28,8 +27,7 @@ export async function planUninstall(
     throw new Error(`nothing was changed: ${destination} is not a node of this cluster`);
   if (survey.shoal === null) throw new Error(`nothing was changed: ${destination} does not have Shoal`);
   // The cluster checks the data when the node leaves, which a peer that is stopped or cut off doesn't know.
-  const hasForce = compareVersions(survey.shoal.version, '0.6.0') >= 0;
-  const command = `${shellWord(survey.shoal.path)} uninstall --yes${hasForce ? ' --force' : ''}`;
+  const command = `${shellWord(survey.shoal.path)} uninstall --yes --force`;
   async function isLeaving(): Promise<string | null> {
     const { isServing } = await surveyMachine(connection, survey.dir, report);
     return isServing ? `the peer on ${destination} has not stopped` : null;

@@ -12,7 +12,6 @@ import { until } from '../../client/waiting.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { describeDrills } from '../status/backup-status.ts';
 import { table } from '../../client/table.ts';
-import { ifPeerIsTooOld } from '../../client/old-peers.ts';
 
 export interface DrillFlags extends ClientFlags {
   readonly every?: number;
@@ -27,8 +26,7 @@ export async function drill(flags: DrillFlags): Promise<void> {
   const client = openClient(flags);
   const fetch = async (from = client): Promise<DrillStatus | undefined> =>
     (await from.json<PeerStatus>('GET', '/shoal/v1/status')).backups?.find(({ owner }) => owner === null)?.drills;
-  const change = (body: DrillChange): Promise<unknown> =>
-    client.json('PATCH', drillPath, body).catch(ifPeerIsTooOld('this peer is too old to run drills; upgrade it'));
+  const change = (body: DrillChange): Promise<unknown> => client.json('PATCH', drillPath, body);
   if (every !== undefined || off === true) {
     await change({ intervalMs: every ?? null });
     return computer().console.log(describeDrills(required(await fetch())));

@@ -14,7 +14,6 @@ import { repositoryAt } from '../../admin/backup/repository.ts';
 import type { RepositoryFlags } from '../../admin/backup/repository.ts';
 import { refuseTemporaryKey } from '../../admin/temporary-key.ts';
 import { computer } from '../../client/computer.ts';
-import { ifPeerIsTooOld } from '../../client/old-peers.ts';
 import { openClient, patient } from '../../client/requests.ts';
 import type { ClientFlags, RawClient } from '../../client/requests.ts';
 import { until } from '../../client/waiting.ts';
@@ -52,13 +51,13 @@ export async function schedule(flags: ScheduleFlags): Promise<void> {
   }
   if (flags.off === true) {
     if (settings.length > 0) throw new WrongCall('--off takes no other setting');
-    await client.json('DELETE', schedulePath).catch(explainOldPeer);
+    await client.json('DELETE', schedulePath);
     return computer().console.log('Scheduled backups are off. Those that were taken stay where they are.');
   }
   if (settings.length === 0) return show(client);
 
   const change: ScheduleChange = Object.fromEntries(settings);
-  await client.json('PATCH', schedulePath, { ...change, dryRun: true }).catch(explainOldPeer);
+  await client.json('PATCH', schedulePath, { ...change, dryRun: true });
   const checked = destination?.repository && {
     ...destination,
     repository: await check(client, destination.repository),
@@ -134,9 +133,8 @@ async function show(client: RawClient): Promise<void> {
   const { times, timeZone, keep, repository, directory } = status.schedule;
   const places = [repository, directory].filter((place) => place !== null).join(' and ');
   const { cluster } = await fetchPlan(client);
-  const of = cluster === undefined ? '' : ` This is cluster ${cluster.id}.`;
   computer().console.log(
-    `Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept${periodsText(status.schedule)}.${of}`,
+    `Backups go to ${places} at "${times}" (${timeZone}). The last ${keep} good ones are kept${periodsText(status.schedule)}. This is cluster ${cluster.id}.`,
   );
   computer().console.log(describeBackups(status));
   const { message, hookWarning, skipped = [] } = status.last ?? {};
@@ -165,5 +163,3 @@ async function awaitBackup(client: RawClient, requestedAtMs: number): Promise<vo
   if (last.outcome !== 'complete')
     throw new Error(`the backup ${last.outcome === 'failed' ? 'failed' : 'is incomplete'}`);
 }
-
-const explainOldPeer = ifPeerIsTooOld('this peer is too old to schedule backups; upgrade it');

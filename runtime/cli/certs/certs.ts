@@ -38,7 +38,7 @@ async function printDates(flags: ClientFlags): Promise<void> {
   computer().console.log(JSON.stringify({ kubeconfigExpiresAt, caExpiresAt, rotationEndsAt }, null, 2));
 }
 
-/** For `shoal status`. Peers of earlier releases don't describe their CA. */
+/** For `shoal status`. */
 export async function certificateWarnings(flags: ClientFlags): Promise<readonly string[]> {
   const answer = await describe(flags).catch(() => null);
   return expiryWarnings(

@@ -5,7 +5,6 @@ import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { memoryPath } from '../../../cluster/protocol/memory.ts';
 import type { WorkloadUse } from '../../../cluster/protocol/memory.ts';
-import { nullIfMissing } from '../../../sdk/client.ts';
 import { openProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { table } from '../../client/table.ts';
@@ -21,10 +20,8 @@ export async function stats(names: readonly string[], flags: StatsFlags): Promis
   const project = await openProject(flags);
   const [services, uses] = await Promise.all([
     servicesOf(project, names),
-    project.client.request<{ items: WorkloadUse[] }>('GET', `${memoryPath}/${project.namespace}`).catch(nullIfMissing),
+    project.client.request<{ items: WorkloadUse[] }>('GET', `${memoryPath}/${project.namespace}`),
   ]);
-  if (uses === null)
-    throw new Error('this peer is older than release 0.7.0; run `shoal upgrade`, or use `kubectl top pods`');
   const shown = services.filter(({ pods }) => flags.all === true || names.length > 0 || pods.some(isActive));
   for (const line of statsLines(shown, uses.items, flags.format)) console.log(line);
 }

@@ -5,7 +5,7 @@ import { memoryPath } from '../../../cluster/protocol/memory.ts';
 import type { Client } from '../../../sdk/client.ts';
 
 /**
- * Asks the cluster for the namespace's memory warnings. If the request fails, as it does on an older peer, returns
+ * Asks the cluster for the namespace's memory warnings. If the request fails, returns
  * none, because the deployment itself has succeeded.
  */
 export async function shortageWarnings(client: Client, namespace: string): Promise<string[]> {

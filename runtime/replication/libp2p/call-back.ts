@@ -46,7 +46,7 @@ export async function answerCallBack(stream: Stream, connection: Connection): Pr
 }
 
 /**
- * Asks a member to connect back to this machine. Null if the member doesn't answer, as one of an older release doesn't.
+ * Asks a member to connect back to this machine. Null if the member doesn't answer.
  */
 export async function requestCallBack(connection: Connection, port: number): Promise<CallBackReply | null> {
   const request: CallBackRequest = { port, dialled: remoteHost(connection) };

@@ -41,7 +41,6 @@ export async function readTick(file: string): Promise<Tick> {
   return count === undefined ? noTick : { epoch: Number(epoch), count: Number(count) };
 }
 
-/** Release 0.3.0 can't read a record that has this line. */
 export async function addTickLine(file: string): Promise<void> {
   if (((await sizeOf(stateFile(file))) ?? 0) >= stateBytes + tickBytes) return;
   const script = `printf "%-${tickBytes - 1}s\\n" "0 0" | dd of="$0" bs=${stateBytes} seek=1 conv=notrunc,fsync status=none`;

@@ -34,10 +34,9 @@ input.on('line', (line) => {
   if (!('call' in request)) return;
   meter.reset();
   noteReserve(request.reserve);
-  const { isInteractive = false } = request;
-  const running = session.run(request, isInteractive ? askForPids : undefined);
+  const running = session.run(request, askForPids);
   const replying = whileProgressing(running, meter, (progress) => {
-    if (isInteractive) print({ progress });
+    print({ progress });
   })
     .catch((error: Error): TaskReply => ({
       ok: false,

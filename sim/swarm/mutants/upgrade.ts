@@ -12,7 +12,7 @@ export const upgradeMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'actors/member/membership/activation.ts',
-        find: ' || !members.every(({ id }) => open.confirmed.has(id))',
+        find: 'members.every(({ id }) => open.confirmed.has(id)) && ',
         replace: '',
       },
     ],

@@ -61,13 +61,13 @@ function heldCluster() {
 test('the level waits for the operator, for a member that rolled back, and for one that is down', () => {
   const { install, level, mode, pass, status, until, world } = heldCluster();
   pass(5_000);
-  assert.equal(status().upgrade, { level: 1, nextLevel: 12, mode: 'hold', waitingFor: [] });
+  assert.equal(status().upgrade, { level: 11, nextLevel: 12, mode: 'hold', waitingFor: [] });
   install(releases.previous, 3);
   assert.equal(
     status().members.map(({ version }) => version),
-    ['0.12.0', '0.12.0', '0.1.0'],
+    ['0.12.0', '0.12.0', '0.11.0'],
   );
-  assert.match(mode('now').object.message, "feature level 2 can't turn on: peer-3 runs 0.1.0");
+  assert.match(mode('now').object.message, "feature level 12 can't turn on: peer-3 runs 0.11.0");
   accepted(mode('soon'), 400);
   install(releases.current, 3);
   world.crash(2);
@@ -84,7 +84,7 @@ test('a release that does not fit is refused when it joins, opens its directory 
   accepted(mode('now'), 200);
   until('level 12', () => level() === 12, 5_000);
   pass(2_000);
-  const tooOld = 'too old: the cluster is at feature level 12, and it supports up to 1';
+  const tooOld = 'too old: the cluster is at feature level 12, and it supports up to 11';
   assert.match(refusal(4, releases.previous), tooOld);
   assert.match(refusal(4, { version: '0.13.0', minLevel: 13, maxLevel: 14 }), 'too new');
   assert.is(status().members.length, 3);

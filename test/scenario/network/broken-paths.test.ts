@@ -121,19 +121,6 @@ test("DNS leaves out the endpoints that the node can't reach", () => {
   assert.equal(counts, [2, 2, 3]);
 });
 
-test("nothing is probed or written while a member may run a release that doesn't answer", () => {
-  // Scenes don't inject the plan's faults. This one only selects the level to start at.
-  const scene = createScene(
-    calmPlan(10, 3, { faults: [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }] }),
-  );
-  scene.form();
-  scene.world.paths.block({ node: 'peer-3' });
-  scene.pass(namedWithinMs);
-  const { peer } = scene.world.machines[0].life;
-  assert.is(peer.status().probesPaths, false);
-  assert.not.match(JSON.stringify(list(peer.state(), resources.nodes)), 'PodNetworkHealthy');
-});
-
 test("status names nodes that share an address or have one that others can't reach", () => {
   const scene = createScene(calmPlan(11, 4)),
     addresses = [undefined, scene.world.machines[0].hostIP, '127.0.1.1', '0.0.0.0'];

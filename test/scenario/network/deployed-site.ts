@@ -14,7 +14,7 @@ export function planOf(options = {}) {
     deploy: { update_config: { order: 'stop-first' } },
     'x-shoal': { domain: host, port: 80, ...options },
   };
-  const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map(), level: 7 };
+  const surroundings = { imageOf: () => 'shoal/app:1', claims: new Map(), headless: new Map() };
   return translate({ name: 'default', services: { web } }, surroundings).plan;
 }
 

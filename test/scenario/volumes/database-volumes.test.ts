@@ -3,11 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { replicatedLimits } from '../../../cluster/limits/replicated-volumes.ts';
-import { supports } from '../../../cluster/state/level.ts';
 import { volumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
-import { releases } from '../../../sim/world/upgrade.ts';
 import { accepted, deploymentsPath } from '../world.ts';
-import { claims, claimSpec, cluster, onLevel } from './replicated.ts';
+import { claims, claimSpec, cluster } from './replicated.ts';
 
 const postgres = { image: 'postgres:17', mountPath: '/var/lib/postgresql/data' };
 const valkey = { image: 'valkey/valkey:9', mountPath: '/data' };
@@ -89,23 +87,6 @@ test('a database has no data journal and writes through, unless annotations say 
   scene.annotate({ 'shoal.dev/data-journal': 'true', 'shoal.dev/write-through': 'never' });
   scene.restart();
   assert.equal(modesOf(scene.volume()), [true, false]);
-});
-
-test('a database from before the upgrade keeps its mount, and changes over at the next', () => {
-  const scene = firstStart(2_000, onLevel(10));
-  const { id } = scene.record().attachment;
-  for (const n of [1, 2, 3]) {
-    scene.world.crash(n);
-    scene.world.machine(n).release = releases.current;
-    scene.world.start(n);
-    scene.pass(4_000);
-  }
-  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
-  scene.writes();
-  const { attachment } = scene.record();
-  assert.equal([attachment.id, attachment.skipsDataJournal, attachment.writeMode], [id, undefined, 'flush']);
-  scene.restart();
-  assert.equal(modesOf(scene.volume()), [false, true]);
 });
 
 test('on a slow disk, a database does not write through', () => {

@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { coldBlock } from '../../../sim/world/ports/replicated/store.ts';
-import { database, onLevel } from './replicated.ts';
+import { database } from './replicated.ts';
 import { accepted } from '../world.ts';
 
 const engineOf = (scene, peer) => scene.world.machines[peer - 1].engine;
@@ -12,7 +12,6 @@ const fileOf = (scene, peer) => [...engineOf(scene, peer).files.values()][0];
 const primaryOf = (scene) => Number(scene.record().primary.at(-1));
 const othersOf = (peer) => [1, 2, 3].filter((other) => other !== peer);
 const coldBlocks = (scene) => [1, 2, 3].map((peer) => fileOf(scene, peer).blocks[coldBlock]);
-const withoutTables = { plan: onLevel(9) };
 const power = (peers, forMs) => ({ kind: 'power', peers, forMs });
 
 function damage(scene, peer, value = -1) {
@@ -131,7 +130,7 @@ test('a comparison repairs the odd copy without evicting it or restarting the po
 });
 
 test('without a majority a comparison overwrites nothing, and no backup is taken', () => {
-  const scene = settled(withoutTables);
+  const scene = settled();
   damage(scene, 1, -1);
   damage(scene, 2, -2);
   compare(scene);
@@ -145,7 +144,7 @@ test('without a majority a comparison overwrites nothing, and no backup is taken
 });
 
 test('damage that strikes between a comparison and its rebuild is not copied, and is repaired', () => {
-  const scene = settled(withoutTables);
+  const scene = settled();
   const primary = primaryOf(scene);
   const [learner] = othersOf(primary);
   const { id } = scene.record().comparison;
@@ -164,7 +163,7 @@ test('damage that strikes between a comparison and its rebuild is not copied, an
 });
 
 test("a copy that returns from a reboot is not overwritten with the primary's damage", () => {
-  const scene = settled(withoutTables),
+  const scene = settled(),
     primary = primaryOf(scene);
   damage(scene, primary);
   scene.strike(power([othersOf(primary)[0]], 10_000));
@@ -173,7 +172,7 @@ test("a copy that returns from a reboot is not overwritten with the primary's da
 });
 
 test("a pod's own copy is not read while it is suspect, although no vote can repair it", () => {
-  const scene = settled(withoutTables);
+  const scene = settled();
   const running = scene.running();
   const own = Number(scene.record().attachment.node.at(-1));
   const reader = () => engineOf(scene, own).statusOf(scene.record().metadata.name).writer?.reader;

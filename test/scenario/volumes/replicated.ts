@@ -84,12 +84,3 @@ export function database({ node = 2, className, ...options } = {}) {
   if (options.starts !== false) scene.writes();
   return scene;
 }
-
-/**
- * Plan options that start the cluster at an older feature level. The `upgrade` fault is listed only so that peers start
- * on the older release; these tests never inject it.
- */
-export const onLevel = (previousLevel) => ({
-  faults: [{ kind: 'upgrade', atMs: 0, forMs: 1, order: [1], everyMs: 1, to: 'current' }],
-  setup: { previousLevel },
-});

@@ -2,7 +2,6 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { evictionObstacle } from '../../../cluster/protocol/old-peers.ts';
 import { database } from './replicated.ts';
 import { accepted } from '../world.ts';
 
@@ -53,7 +52,7 @@ test('a drain that can never finish says so, and its advice works', () => {
     { message, details } = evict(pod).object;
   assert.is(details.causes[0].reason, 'NoNodeForCopy');
   assert.is(details.causes[1].reason, 'NodeIsNeeded');
-  assert.is(evictionObstacle({ message: '', details }), evictionObstacle({ message }), 'as from an older peer');
+  assert.match(message, details.causes[1].message);
   assert.match(message, 'This drain can never finish, because no other node can take a copy');
   assert.match(message, '--disable-eviction');
   const [, volume, key, value] = /kubectl annotate --overwrite pv (\S+) (\S+)=(\d)/.exec(message);

@@ -3,11 +3,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { supports } from '../../../cluster/state/level.ts';
 import { volumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
-import { releases } from '../../../sim/world/upgrade.ts';
 import { accepted } from '../world.ts';
-import { claims, database, podPath, onLevel } from './replicated.ts';
+import { claims, database, podPath } from './replicated.ts';
 
 const choiceOf = (scene) => volumeHealth(scene.state(), scene.record()).writeThrough;
 
@@ -99,13 +97,6 @@ function awaitFlushMode(scene) {
   scene.writes();
 }
 
-function upgrade(scene, n) {
-  scene.world.crash(n);
-  scene.world.machine(n).release = releases.current;
-  scene.world.start(n);
-  scene.pass(4_000);
-}
-
 test("a volume is mounted without write-through if the node of one of its copies doesn't support it", () => {
   const { className, prepare } = ofClass('always');
   const scene = database({
@@ -146,55 +137,8 @@ test("a mounted volume whose device can't skip flushes safely turns write barrie
   assert.equal(scene.inSync(), everyCopy);
 });
 
-test("a mounted volume's copies start syncing after each write once all nodes are upgraded, without a pod restart", () => {
-  const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: onLevel(6) });
-  for (const n of [1, 2, 3]) upgrade(scene, n);
-  scene.writes();
-  const running = scene.running();
-  assert.is(scene.record().syncsAfterWrite, undefined);
-  upgrade(scene, 4);
-  scene.until('the new stores', () => scene.record().syncsAfterWrite && scene.health() === 'Healthy', 60_000);
-  scene.writes();
-  assert.equal([scene.running(), choiceOf(scene).enabled], [running, true]);
-});
-
-test('even an override waits for the upgrade of the last worker, and then for the next mount', () => {
-  const scene = database({ ...ofClass('always'), peers: 4, workers: 1, plan: onLevel(5) });
-  for (const n of [1, 2, 3]) upgrade(scene, n);
-  remount(scene);
-  assert.equal([supports(scene.state(), 'write-through'), choiceOf(scene).enabled], [false, false]);
-  const running = scene.running();
-  upgrade(scene, 4);
-  scene.until('the next level', () => supports(scene.state(), 'write-through'), 60_000);
-  scene.writes();
-  assert.equal([scene.running(), choiceOf(scene).enabled], [running, false]);
-  remount(scene);
-  assert.is(choiceOf(scene).enabled, true);
-});
-
-test('reads become local, and fast disks on a LAN write through, at the first mount after the upgrade', () => {
-  const scene = database({ plan: onLevel(7), prepare: (formed) => setRoundTrip(formed, 600) });
-  const modes = () => [engineStatus(scene).front.readsLocally === true, choiceOf(scene).enabled];
-  assert.equal(modes(), [false, false]);
-  for (const n of [1, 2]) upgrade(scene, n);
-  remount(scene);
-  assert.equal(modes(), [false, false]);
-  const running = scene.running();
-  upgrade(scene, 3);
-  scene.until('the next level', () => supports(scene.state(), 'local-reads'), 60_000);
-  scene.writes();
-  assert.equal([scene.running(), modes()], [running, [false, false]]);
-  remount(scene);
-  assert.equal(modes(), [true, true]);
-});
-
-test("a peer's own round trip gets a margin of 0.5 ms, and the kernel's one of 6 ms", () => {
-  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 600) });
-  assert.match(choiceOf(scene).reason, 'the daemons add 0.5 ms');
-  assert.is(scene.record().attachment.hasKernelRoundTrip, undefined);
-  setRoundTrip(scene, 400);
-  for (const n of [1, 2, 3]) upgrade(scene, n);
-  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
+test("a flush may take 6 ms longer than the kernel's round trip", () => {
+  const scene = database({ prepare: (formed) => setRoundTrip(formed, 400) });
   for (const [flushUs, isThrough] of [
     [6_400, true],
     [20_000, false],
@@ -204,40 +148,6 @@ test("a peer's own round trip gets a margin of 0.5 ms, and the kernel's one of 6
     remount(scene);
     assert.equal([choiceOf(scene).enabled, scene.record().attachment.hasKernelRoundTrip], [isThrough, true]);
   }
-});
-
-test('a volume that had write-through off keeps it off after the upgrade, until its servers are distant or its journal is off', () => {
-  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 400) });
-  assert.is(choiceOf(scene).enabled, false);
-  for (const n of [1, 2, 3]) upgrade(scene, n);
-  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
-  function choiceAt(roundTripUs) {
-    setRoundTrip(scene, roundTripUs);
-    remount(scene);
-    return choiceOf(scene);
-  }
-  assert.equal(choiceAt(400), {
-    enabled: false,
-    reason:
-      'it was off before the upgrade to feature level 11; a round trip took 0.4 ms, and a flush of the slowest disk 1 ms',
-  });
-  assert.equal([choiceAt(400).enabled, choiceAt(600).enabled], [false, true]);
-  const metadata = { annotations: { 'shoal.dev/data-journal': 'false' } };
-  accepted(scene.call(1, 'PATCH', `${claims}/data-db-0`, { metadata }), 200);
-  assert.is(choiceAt(400).enabled, true);
-});
-
-test('a volume that is unmounted during the upgrade is judged once more by the earlier rule', () => {
-  const scene = database({ plan: onLevel(10), prepare: (formed) => setRoundTrip(formed, 400) });
-  const scale = (replicas) =>
-    accepted(scene.call(1, 'PATCH', '/apis/apps/v1/namespaces/default/statefulsets/db', { spec: { replicas } }), 200);
-  scale(0);
-  scene.until('the unmount', () => scene.record().attachment === null, 120_000);
-  for (const n of [1, 2, 3]) upgrade(scene, n);
-  scene.until('the next level', () => supports(scene.state(), 'kernel-round-trip'), 60_000);
-  scale(1);
-  scene.until('the mount', () => scene.record().attachment?.report?.state === 'mounted', 120_000);
-  assert.equal([choiceOf(scene).enabled, scene.record().hadNoWriteThrough], [false, true]);
 });
 
 test('a setting of "never" leaves nothing behind once it is removed', () => {

@@ -8,10 +8,9 @@ import { releasedFiles } from '../../../tools/released-files.ts';
 
 /** The only places that may match such a phrase, by the start of their path. */
 const adapters = [
-  // Peers of earlier releases send no code.
-  'cluster/protocol/old-peers.ts',
   // Kubernetes' API reports these in text alone, and Shoal copies its wording.
   'actors/leader/controllers/deployment/room.ts',
+  'runtime/admin/chores/drain.ts',
   'runtime/client/remote-command.ts',
   'sim/rehearse/model/admission.ts',
   'sim/scenario/runner/manifests/apply.ts',

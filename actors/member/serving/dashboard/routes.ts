@@ -272,11 +272,7 @@ export function createDashboardRoutes(
     if (member === undefined) return respond(failure(404, 'NotFound', `node "${node}" has no peer`));
     if (member.liveness === 'dead') return respond(unavailable(`node "${node}" is unreachable`));
     sources.actors.ask(member.id, selectors, (report) =>
-      respond(
-        report !== null
-          ? json(report)
-          : unavailable(`node "${node}" did not answer; it may be down, busy, or on an older release`),
-      ),
+      respond(report !== null ? json(report) : unavailable(`node "${node}" did not answer; it may be down or busy`)),
     );
   }
 

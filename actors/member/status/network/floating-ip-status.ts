@@ -3,11 +3,7 @@
 import { splitKey } from '../../../../cluster/ids.ts';
 import { inUseMessage, isVirtualIp } from '../../../../cluster/objects/network/floating-ip.ts';
 import type { FloatingIp } from '../../../../cluster/objects/network/floating-ip.ts';
-import { parseFloatingIpSettings } from '../../../../cluster/objects/network/floating-ip-settings.ts';
 import { parseAddress } from '../../../../cluster/objects/values/ipv4.ts';
-import { networkConfigKey, parseNetworkConfig } from '../../../../cluster/objects/network/network-config.ts';
-import type { ConfigMap } from '../../../../cluster/objects/types.ts';
-import { finishUpgradeHint } from '../../../../cluster/release.ts';
 import {
   describeObstacles,
   floatingIpSettingsOf,
@@ -15,10 +11,8 @@ import {
   holdingObstacle,
   nodeAddresses,
   peerNodes,
-  usesFloatingIps,
 } from '../../../../cluster/state/network/floating-ips.ts';
 import { networkSettingsName } from '../../../../cluster/state/network/network-settings.ts';
-import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { electedHolder } from '../../../agents/floating-ip/election.ts';
 import type { Observer } from '../../../agents/floating-ip/election.ts';
@@ -72,9 +66,6 @@ function serviceName({ owner }: Pick<FloatingIp, 'owner'>): string {
 const changeVirtualIp = `Change virtualIP in ${networkSettingsName}.`;
 
 function settingsProblems(state: State): readonly string[] {
-  const written = parseFloatingIpSettings(parseNetworkConfig(get<ConfigMap>(state, networkConfigKey)) ?? {});
-  if (written.virtualIP === null && written.ranges.length === 0) return [];
-  if (!usesFloatingIps(state)) return [`Floating addresses need feature level 3: ${finishUpgradeHint}.`];
   const { virtualIP } = floatingIpSettingsOf(state),
     node = nodeAddresses(peerNodes(state)).get(virtualIP ?? '');
   return node === undefined ? [] : [`The virtual IP ${virtualIP} is an address of ${node}. ${changeVirtualIp}`];

@@ -1,15 +1,13 @@
 // What keeps nodes from the pod network that the settings ask for, as `shoal status` lists it.
 
 import { pathLimits } from '../../../../cluster/limits/paths.ts';
-import { networkConfigKey, usesWireguard } from '../../../../cluster/objects/network/network-config.ts';
 import { isBehindNat, lacksEngine } from '../../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import type { ConfigMap, Node } from '../../../../cluster/objects/types.ts';
-import { finishUpgradeHint } from '../../../../cluster/release.ts';
+import type { Node } from '../../../../cluster/objects/types.ts';
 import { backendOf, networkSettingsName } from '../../../../cluster/state/network/network-settings.ts';
 import { podPathsIn } from '../../../../cluster/state/network/pod-paths.ts';
 import type { PathEnd, PodPaths } from '../../../../cluster/state/network/pod-paths.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
@@ -26,14 +24,6 @@ const problem = (part: string, message: string): Problem => ({
 });
 
 function withoutWireguard(state: State): Problem[] {
-  const stored = get<ConfigMap>(state, networkConfigKey)?.data?.['backend'];
-  if (usesWireguard(stored))
-    return [
-      problem(
-        'backend',
-        `Pod traffic is not encrypted yet. The backend ${stored} needs feature level 3; ${finishUpgradeHint}.`,
-      ),
-    ];
   const names = list<Node>(state, resources.nodes)
     .filter(isBehindNat)
     .map(({ metadata }) => metadata.name);

@@ -1,5 +1,8 @@
 // The checks that a peer runs on its own node. A failed check travels as the reason in the peer's heartbeat and
-// becomes the message of its Ready condition. It is plain text, so peers of earlier releases pass it on unchanged.
+// becomes the message of its Ready condition. It is plain text, and this file both writes and reads it.
+
+import { conditionOf } from '../../conditions.ts';
+import type { Node } from '../../types.ts';
 
 export const nodeChecks = ['disk', 'engine', 'network', 'dns', 'log', 'agent', 'descriptors'] as const;
 export type NodeCheck = (typeof nodeChecks)[number];
@@ -41,3 +44,16 @@ export const findingOfDiskError = (message: string): Finding =>
   /^E[MN]FILE\b/.test(message) ? outOfDescriptors : { check: 'disk', detail: message };
 
 export const describeFinding = ({ check, detail }: Finding): string => `${headlines[check]}: ${detail}`;
+
+/** The checks that a heartbeat's reason or a Ready condition's message names. */
+export function checksIn(reason: string): readonly NodeCheck[] {
+  return reason === '' ? [] : nodeChecks.filter((check) => reason.includes(`${headlines[check]}: `));
+}
+
+export function failedChecksOf(node: Node): readonly NodeCheck[] {
+  const ready = conditionOf(node.status?.conditions, 'Ready');
+  return ready?.status === 'False' ? checksIn(ready.message ?? '') : [];
+}
+
+/** Whether a heartbeat says that its peer is about to stop. */
+export const isStopping = ({ reason }: { readonly reason: string }): boolean => reason === stoppingReason;

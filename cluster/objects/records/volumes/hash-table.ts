@@ -41,7 +41,7 @@ export interface TableUse {
 /** The generation in which each of the latest rounds began. See `TableUse.round`. */
 export type Rounds = readonly (readonly [name: string, generation: number])[];
 
-/** Takes the place of the hash of a block that has an unreadable part. Release 0.9.0 would mistake it for a hash. */
+/** Takes the place of the hash of a block that has an unreadable part. */
 export const unreadableHash = 'unreadable';
 export const zerosHash = 'zeros';
 export const blankRow: Row = {

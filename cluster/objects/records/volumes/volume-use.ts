@@ -4,10 +4,10 @@ import { volumeLimits } from '../../../limits/volumes.ts';
 import type { PersistentVolume } from '../../kinds/storage.ts';
 import { mebibytes } from '../../values/amounts.ts';
 
-/** `USED AVAILABLE` in bytes, and for a replicated volume the same in inodes. From feature level 4. */
+/** `USED AVAILABLE` in bytes, and for a replicated volume the same in inodes. */
 export const useAnnotation = 'shoal.dev/use';
 
-/** Replaces the figures of a local volume whose directory is gone. Older releases read it as "not measured". */
+/** Replaces the figures of a local volume whose directory is gone. */
 export const missingUse = 'missing';
 
 export const isDataMissing = ({ metadata }: PersistentVolume): boolean =>

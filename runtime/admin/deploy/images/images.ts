@@ -31,7 +31,7 @@ export interface ImageSources {
   warn(text: string): void;
 }
 
-/** A colleague may read only the namespace's list, and release 0.4.0 has only the shared one. */
+/** A colleague may read only the namespace's list. */
 export async function storedImagesFor(client: Client, namespace: string): Promise<ImageList['items']> {
   const lists = [imagesPath(namespace), imagesPath()].map((path) =>
     client.request<ImageList>('GET', path).catch(() => ({ items: [] })),

@@ -1,10 +1,6 @@
 // Lets one command at a time change a project. The lock is a Lease in the project's namespace.
 
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { deployFactsPath } from '../../../../cluster/state/projects/deploy-facts.ts';
-import type { DeployFacts } from '../../../../cluster/state/projects/deploy-facts.ts';
-import { ApiError } from '../../../../sdk/client.ts';
-import type { Client } from '../../../../sdk/client.ts';
 import { sendFenced } from '../../../client/fence.ts';
 import type { FenceHolder } from '../../../client/fence.ts';
 import type { Endpoint } from '../../../client/kubeconfig.ts';
@@ -41,7 +37,6 @@ export async function withProjectLock<T>(
     labels: { [managedByLabel]: manager },
     holder: options.holder,
     durationMs: options.durationMs,
-    hasFences: supportsFences(client, namespace),
     lostText: `another command has taken over the project ${namespace}, so this one has stopped`,
     waitingFor: (holder) => options.waiting(`waiting for ${holder}, which is changing ${namespace}`),
   });
@@ -54,20 +49,19 @@ export async function withProjectLock<T>(
 
 /**
  * Runs `work` that cancels what the lock's holder is doing, and so can't wait for the lock. Its writes carry the holder's
- * fence, which the next holder revokes. A free lock is taken as usual. In a cluster without fences, `work` gets no guard.
+ * fence, which the next holder revokes. A free lock is taken as usual.
  */
 export async function withHoldersFence<T>(
   endpoint: Endpoint,
   namespace: string,
   options: LockOptions,
-  work: (guard?: WriteGuard) => Promise<T>,
+  work: (guard: WriteGuard) => Promise<T>,
 ): Promise<T> {
   const client = projectClient(endpoint);
   const read = (): Promise<KubeObject | null> => client.get<KubeObject>(leaseOf(namespace));
-  const [first, hasFences] = await Promise.all([read(), supportsFences(client, namespace)]);
-  if (!hasFences) return work();
+  const first = await read();
   const holder = holderOf(first);
-  // The command of 0.7.0 holds the Lease without a count, and so has no fence to lend.
+  // An old command may have left the Lease without a count, and so without a fence to lend.
   if (holder === '' || transitionsOf(first) === 0)
     return withProjectLock(endpoint, namespace, options, (_locked, guard) => work(guard));
   const lender: FenceHolder = {
@@ -79,13 +73,4 @@ export async function withHoldersFence<T>(
     revoke: () => undefined,
   };
   return work({ prepare: async () => undefined, write: (request, attempt) => sendFenced(lender, request, attempt) });
-}
-
-/** Releases before 0.6.0 lack the route. */
-async function supportsFences(client: Client, namespace: string): Promise<boolean> {
-  const facts = await client.request<DeployFacts>('GET', `${deployFactsPath}/${namespace}`).catch((error: unknown) => {
-    if (error instanceof ApiError && [403, 404].includes(error.code)) return null;
-    throw error;
-  });
-  return facts !== null;
 }

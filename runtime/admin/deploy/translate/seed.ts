@@ -16,7 +16,7 @@ export interface Seed {
 }
 
 const root = '/shoal-volumes';
-/** For nodes of release 0.4.0, which lack the mover. The marker tells an interrupted copy from a volume in use. */
+/** For plain Kubernetes, which lacks the mover. The marker tells an interrupted copy from a volume in use. */
 const script = `while [ $# -gt 0 ]; do
   if [ -d "$1" ] && files=$(ls -A "$2") && [ -z "$files" -o -e "$2/.shoal-seed" ]; then
     : >"$2/.shoal-seed" && cp -a "$1/." "$2" && rm "$2/.shoal-seed" || exit

@@ -22,7 +22,6 @@ export function problemsOf({ cluster, applications }: View): ShownProblem[] {
     applications.map((each) => [`${each.kind.toLowerCase()}/${each.namespace}/${each.name}`, each]),
   );
   const all = (cluster?.problems ?? []).map((message, at) => {
-    // An older peer sends only messages.
     const id = cluster?.problemIds?.[at];
     const severity = problemKindOf(id?.reason ?? '')?.severity ?? 'warning';
     const headline =

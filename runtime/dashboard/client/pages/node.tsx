@@ -15,7 +15,6 @@ import { Banner, Empty, Loaded, Prose } from '../parts/notices.tsx';
 import { PodTable } from '../parts/pods.tsx';
 import { nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 import { Actors } from '../statechart/actors.tsx';
-import { isAboutNode } from '../../../../cluster/protocol/old-peers.ts';
 
 export function NodePage({ view, route }: PageProps): VNode {
   const [, name = ''] = route.path;
@@ -31,8 +30,8 @@ export function NodePage({ view, route }: PageProps): VNode {
     Allocatable: `${node.cpuMilli / 1000} CPU, ${bytesText(node.memoryBytes).replace(' ', '\u00a0')}`,
     Version: node.version,
   };
-  const problems = (view.cluster?.problems ?? []).filter((message, at) =>
-    isAboutNode({ message, subject: view.cluster?.problemIds?.[at]?.subject }, name),
+  const problems = (view.cluster?.problems ?? []).filter(
+    (_message, at) => view.cluster?.problemIds[at]?.subject === `node/${name}`,
   );
   const tabs = {
     Pods: <PodTable pods={view.pods.filter((pod) => pod.node === name)} nowMs={view.nowMs} uses={usage?.pods ?? []} />,

@@ -23,8 +23,6 @@ import { ClaimTable } from './storage.tsx';
 export function ProjectsPage({ view, route }: PageProps): VNode {
   const { projects } = view;
   const [, namespace] = route.path;
-  if (projects === undefined)
-    return <Empty title="Not available">{view.peer} runs a release before 0.7.0, which doesn’t list projects.</Empty>;
   if (namespace !== undefined) {
     const project = projects.find((each) => each.namespace === namespace);
     if (project === undefined)

@@ -1,10 +1,13 @@
 // Checks feature levels: no peer applies a level that it doesn't support, and no level locks a member out.
+// Opening old data is the exception: a quorum may raise it to the assumed level.
 
 import { upgradeLimits } from '../../../../cluster/limits/upgrade.ts';
 import type { Entry } from '../../../../cluster/protocol/log.ts';
+import { assumedLevel, thisRelease } from '../../../../cluster/release.ts';
 import type { Release } from '../../../../cluster/release.ts';
 import { membersOf } from '../../../../cluster/log/record.ts';
-import { levelOf } from '../../../../cluster/state/level.ts';
+import { isQuorate } from '../../../../cluster/log/voters.ts';
+import { storedLevelOf } from '../../../../cluster/state/level.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { levelSetBy } from '../../../../cluster/wire.ts';
 import type { Report } from '../oracle.ts';
@@ -23,13 +26,15 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
   /** By `peer/maxLevel`. */
   const lastRanMs = new Map<string, number>();
   const proposed = new Set<string>();
+  const mayHaveConfirmed = (peer: string, level: number): boolean =>
+    [level, thisRelease.maxLevel].some((each) => nowMs() - (lastRanMs.get(`${peer}/${each}`) ?? -Infinity) <= recentMs);
   return {
     ran(peer, { maxLevel }, state) {
       lastRanMs.set(`${peer}/${maxLevel}`, nowMs());
-      if (state === null || levelOf(state) <= maxLevel) return;
+      if (state === null || storedLevelOf(state) <= maxLevel) return;
       report(
         'level-is-supported',
-        `${peer} supports feature level ${maxLevel} at most, but applied level ${levelOf(state)}`,
+        `${peer} supports feature level ${maxLevel} at most, but applied level ${storedLevelOf(state)}`,
       );
     },
     wrote(entries) {
@@ -37,8 +42,11 @@ export function createLevelCheck(report: Report, nowMs: () => number): LevelChec
         const level = levelSetBy(entry);
         if (level === 0 || entry.index === 1 || proposed.has(`${entry.index}/${entry.term}`)) continue;
         proposed.add(`${entry.index}/${entry.term}`);
-        for (const { id, name } of membersOf(entry)) {
-          if (nowMs() - (lastRanMs.get(`${id}/${level}`) ?? -Infinity) <= recentMs) continue;
+        const members = membersOf(entry);
+        const confirmed = new Set(members.map(({ id }) => id).filter((id) => mayHaveConfirmed(id, level)));
+        if (level === assumedLevel && isQuorate(members, confirmed)) continue;
+        for (const { id, name } of members) {
+          if (confirmed.has(id)) continue;
           report(
             'level-is-supported',
             `entry ${entry.index} turned on feature level ${level}, although ${name} can't ` +

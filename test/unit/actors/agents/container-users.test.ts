@@ -20,28 +20,24 @@ test('a spec is read until that has worked once, and an endless list of groups i
   assert.equal(await userOf('c', spec([...Array(2_000).keys()])), {});
 });
 
-test("a status has its container's user from level 8, and keeps it until another container takes over", () => {
-  function runAt(level) {
-    const world = createKubeletWorld({ level });
-    world.startPeer();
-    const input = '{ kind: Pod, metadata: { name: web }, spec: { containers: [{ name: main, image: "app:1" }] } }';
-    perform(world, { name: 'create', words: [], options: {}, input });
+test("a status has its container's user, and keeps it until another container takes over", () => {
+  const world = createKubeletWorld();
+  world.startPeer();
+  const input = '{ kind: Pod, metadata: { name: web }, spec: { containers: [{ name: main, image: "app:1" }] } }';
+  perform(world, { name: 'create', words: [], options: {}, input });
+  world.run(2_000);
+  const [container] = world.host.inspect().containers;
+  const status = () => world.pod('web').status.containerStatuses[0];
+  function report(more) {
+    world.kubelet().fact({ type: 'container-changed', container: { ...container, ...more } });
     world.run(2_000);
-    const [container] = world.host.inspect().containers;
-    const status = () => world.pod('web').status.containerStatuses[0];
-    function report(more) {
-      world.kubelet().fact({ type: 'container-changed', container: { ...container, ...more } });
-      world.run(2_000);
-      return status().user;
-    }
-    const seen = [report({ user }), report({})];
-    world.host.exit(container.id, 1);
-    world.run(30_000);
-    assert.is(status().restartCount, 1);
-    return [...seen, status().user];
+    return status().user;
   }
-  assert.equal(runAt(7), [undefined, undefined, undefined]);
-  assert.equal(runAt(8), [user, user, undefined]);
+  const seen = [report({ user }), report({})];
+  world.host.exit(container.id, 1);
+  world.run(30_000);
+  assert.is(status().restartCount, 1);
+  assert.equal([...seen, status().user], [user, user, undefined]);
 });
 
 test.run();

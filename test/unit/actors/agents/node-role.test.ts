@@ -45,7 +45,6 @@ for (const [who, expected, objects, options] of [
   ['a member that joins partly labelled members', false, [node('a', role), node('b', {})]],
   ['a member that restarts', false, [node('a', role), node('new', {})]],
   ['the only member of an upgraded cluster', false, [], { levelIndex: 90 }],
-  ['a member that joins a cluster of release 0.6.0', false, [node('a', role)], { level: 6 }],
   ['a worker', false, [node('a', role)], { labels: worker }],
   ["a worker with a restored member's name", false, [restored, awaited('new', role)], { labels: worker }],
   ['a simulated node', false, [node('a', role)], { kubelet: {} }],

@@ -9,7 +9,6 @@ import { resourcesInPod } from '../../../../actors/agents/pod/resize.ts';
 import { sandboxSpec } from '../../../../actors/agents/pod/sandbox-spec.ts';
 import { createDaemonSetController } from '../../../../actors/leader/controllers/daemonset/controller.ts';
 import { nodeRuntimeFilter } from '../../../../actors/leader/scheduler/node-runtime.ts';
-import { fieldsUsed, sinceLevel3 } from '../../../../cluster/api/admission/newer-fields.ts';
 import { defaultPodOnly } from '../../../../cluster/api/resources/pod/podspec.ts';
 import { qosClass } from '../../../../cluster/objects/kinds/qos.ts';
 import { Objects } from '../../../../cluster/state/objects.ts';
@@ -130,17 +129,6 @@ test("on a mock cgroup v2 tree, a pod's cgroup has its limits and its parent del
   } finally {
     fs.rmSync(root, { recursive: true });
   }
-});
-
-test('these fields wait for feature level 3, because older releases would ignore them', () => {
-  const count = (spec) => fieldsUsed(sinceLevel3, 'core/pods', podWith(spec)).size;
-  const own = (restartPolicy) => ({ containers: [container('a', { restartPolicy })] });
-  assert.equal(
-    [limited, { hostUsers: false }, recursive('Enabled'), own('Never'), own('Always')].map(count),
-    [1, 1, 1, 1, 1],
-  );
-  const sidecar = { initContainers: [container('s', { restartPolicy: 'Always' })] };
-  assert.equal([{}, { hostUsers: true, resources: {} }, recursive('IfPossible'), sidecar].map(count), [0, 0, 0, 0]);
 });
 
 test.run();

@@ -19,7 +19,6 @@ function commandsFor(choices, front) {
     },
     memory: emptyMemory,
     nowMs: 0,
-    checksWrites: true,
     readsLocally: true,
   });
   return tasks.map(({ command }) => command);

@@ -10,7 +10,6 @@ import { createOp, deleteOp, keyOf, newborn, resources, updateOp } from '../../.
 import { volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { taskKey, volumeTasks } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
-import { contentsOf, moveOn } from '../../../../cluster/state/state.ts';
 import { createWorld } from '../leader/leader-world.ts';
 
 const { attemptsMax, holdMsMax, retryMs, unreadableMsMax } = volumeTaskLimits;
@@ -149,16 +148,13 @@ test('a backup repeats its refused writes, and neither its snapshot nor its uplo
   assert.equal(progress(peer), ['done', 1]);
 });
 
-test('from feature level 8 on, a task records that its node has no restic', () => {
-  for (const level of [7, 8]) {
-    const peer = createNode('local');
-    moveOn(peer.world.state, { ...contentsOf(peer.world.state), level });
-    peer.begin(backup);
-    peer.answer('capture', { ok: false, message: 'no restic', lacksRestic: true });
-    const { phase, message, lacksRestic } = peer.task();
-    assert.equal([phase, message], ['failed', 'on node peer-1: no restic']);
-    assert.is(lacksRestic, level === 8 ? true : undefined);
-  }
+test('a task records that its node has no restic', () => {
+  const peer = createNode('local');
+  peer.begin(backup);
+  peer.answer('capture', { ok: false, message: 'no restic', lacksRestic: true });
+  const { phase, message, lacksRestic } = peer.task();
+  assert.equal([phase, message], ['failed', 'on node peer-1: no restic']);
+  assert.is(lacksRestic, true);
 });
 
 test('a restore repeats its refused report, and not its download', () => {

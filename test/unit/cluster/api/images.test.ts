@@ -4,8 +4,6 @@ import { createHash } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createImageController } from '../../../../actors/leader/controllers/images/controller.ts';
-import { askRoute } from '../../../ask-route.ts';
-import { backupProblems, backupStatuses } from '../../../../actors/member/status/backups/backup-status.ts';
 import { imageProblems } from '../../../../actors/member/status/images/image-problems.ts';
 import { handle } from '../../../../cluster/api/handle.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
@@ -25,8 +23,8 @@ const admin = { name: 'admin', groups: ['system:masters'] },
 const [one, two] = ['1', '2'].map((digit) => `sha256:${digit.repeat(64)}`);
 const buildsOf = (digest) => [{ platform: 'linux/amd64', config: { digest, size: 1 }, layers: [] }];
 
-function world(level = 3) {
-  const state = { ...emptyContents('10.96.0.0/12'), level },
+function world() {
+  const state = { ...emptyContents('10.96.0.0/12') },
     context = { nowWallMs: 0, uid: () => 'uid' };
   const write = (ops) => ops.forEach(({ key, object = null }) => place(state, key, object));
   const add = (resource, object) =>
@@ -106,7 +104,7 @@ test("a confined namespace must upload another namespace's layer, but not a shar
   assert.equal([unprovenIn('shop'), unprovenIn('ada')], [undefined, [`${'2'.repeat(64)}-1`]]);
 });
 
-test('bad requests, and any push before the upgrade is finished, are refused', () => {
+test('bad requests are refused', () => {
   const { ask } = world();
   assert.equal(
     [
@@ -115,9 +113,8 @@ test('bad requests, and any push before the upgrade is finished, are refused', (
       ask('POST', app, `blob=${one}&size=-1`),
       ask('POST', app, `digest=${one}&tag=a/b`),
       ask('POST', app, '', { body: { builds: buildsOf('sha256:../x') } }),
-      world(2).ask('POST', app, 'missing'),
     ],
-    [400, 400, 400, 400, 400, 409],
+    [400, 400, 400, 400, 400],
   );
 });
 
@@ -135,20 +132,6 @@ test('a tag moves only to an image with a copy, and the replaced image stays whi
   runPod('app');
   collect(3_600_000);
   assert.equal([pushedImage(state, `app@${one}`), pushedImage(state, 'app').digest], [null, two]);
-});
-
-test("below feature level 4, a backup's plan names the images that it leaves out, and its result is recorded", () => {
-  const { state, push, runPod } = world();
-  const decide = (method, path, body) => askRoute(state, { method, path: `/shoal/v1/backup/${path}` }, body);
-  const leftOut = () => JSON.parse(decide('GET', 'plan').response.body).leftOut;
-  push(one);
-  assert.equal(leftOut(), [], 'no pod uses the image');
-  runPod('app');
-  assert.match(leftOut()[0], "can't back up pushed images (app:latest): that needs feature level 4; upgrade");
-  const report = { node: 'a', startedAtMs: 0, outcome: 'incomplete', message: leftOut()[0] };
-  for (const { key, object } of decide('POST', 'results', report).ops) place(state, key, object);
-  assert.match(backupProblems(backupStatuses(state, 0), 0)[0].message, "is incomplete: can't back up pushed images");
-  assert.is(decide('PATCH', 'schedule', {}).response.status, 409);
 });
 
 for (const kind of ['Deployment', 'StatefulSet', 'DaemonSet']) {

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { assumedLevel } from '../../../../cluster/release.ts';
 import { applyEntry } from '../../../../cluster/state/apply.ts';
 import { encodeMembers } from '../../../../cluster/wire.ts';
 import { createApiWorld } from './api-world.ts';
@@ -13,7 +14,7 @@ const jobs = '/apis/batch/v1/namespaces/default/jobs';
 const rbac = '/apis/rbac.authorization.k8s.io/v1';
 const containers = [{ name: 'c', image: 'i' }];
 
-function cluster(level = 8) {
+function cluster(level = assumedLevel) {
   const world = createApiWorld();
   applyEntry(world.state(), { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   function send(method, url, given, user) {
@@ -57,7 +58,7 @@ test("a deletion's grace period holds for a scheduled pod whose own is 0, until 
   assert.is(graceOf('query'), 'gone');
 });
 
-test("from level 8, a pod's negative grace period becomes 1 s, and a template's draws a warning", () => {
+test("a pod's negative grace period becomes 1 s, and a template's draws a warning", () => {
   const spec = { containers, terminationGracePeriodSeconds: -1 };
   const { send, create } = cluster();
   assert.is(create(`${core}/pods`, 'a', { spec }).body.spec.terminationGracePeriodSeconds, 1);
@@ -66,8 +67,6 @@ test("from level 8, a pod's negative grace period becomes 1 s, and a template's 
   const { body, warning } = create(`${core}/podtemplates`, 'a', { template: { spec } });
   assert.is(body.template.spec.terminationGracePeriodSeconds, -1);
   assert.match(warning, 'will be treated as 1');
-  for (const [resource, fields] of Object.entries({ pods: { spec }, podtemplates: { template: { spec } } }))
-    assert.match(cluster(7).create(`${core}/${resource}`, 'a', fields).body.message, 'needs feature level 8');
 });
 
 test('a Service that asks for topology hints is told that it gets none', () => {
@@ -81,26 +80,20 @@ test('a Service that asks for topology hints is told that it gets none', () => {
   assert.not(warningFor('Disabled'));
 });
 
-test('from level 8, Windows options are accepted, unless the pod says that it is for Linux', () => {
+test('Windows options are accepted, unless the pod says that it is for Linux', () => {
   const securityContext = { windowsOptions: { runAsUserName: 'ContainerUser' } };
   for (const spec of [{ containers, securityContext }, { containers: [{ ...containers[0], securityContext }] }]) {
     assert.is(cluster().create(`${core}/pods`, 'a', { spec }).code, 201);
     const linux = cluster().create(`${core}/pods`, 'a', { spec: { ...spec, os: { name: 'linux' } } });
     assert.match(linux.body.message, 'windowsOptions: Forbidden: windows options cannot be set for a linux pod');
-    for (const [resource, fields] of Object.entries({ pods: { spec }, podtemplates: { template: { spec } } }))
-      assert.match(cluster(7).create(`${core}/${resource}`, 'a', fields).body.message, 'needs feature level 8');
   }
-  const { create, send } = cluster(7);
-  create(`${core}/pods`, 'a', { spec: { containers } });
-  const spec = { ephemeralContainers: [{ name: 'debug', image: 'i', securityContext }] };
-  assert.match(send('PATCH', `${core}/pods/a/ephemeralcontainers`, { spec }).body.message, 'needs feature level 8');
 });
 
-test('from level 8, a PUT with resourceVersion "0" replaces any revision, where one may be left out', () => {
+test('a PUT with resourceVersion "0" replaces any revision, where one may be left out', () => {
   const template = { metadata: { labels: { app: 'a' } }, spec: { containers } };
   const leases = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
-  function codes(level) {
-    const { send, create } = cluster(level);
+  function codes() {
+    const { send, create } = cluster();
     create('/api/v1/nodes', 'a');
     create(`${core}/configmaps`, 'a');
     create(`${core}/replicationcontrollers`, 'a', { spec: { template } });
@@ -115,14 +108,13 @@ test('from level 8, a PUT with resourceVersion "0" replaces any revision, where 
       put(`${leases}/a`, { spec: { holderIdentity: 'b' } }),
     ];
   }
-  assert.equal(codes(8), [200, 200, 200, 200, 422]);
-  assert.equal(codes(7), [409, 409, 409, 409, 409]);
+  assert.equal(codes(), [200, 200, 200, 200, 422]);
 });
 
-test("from level 8, a CSI driver's fsGroupPolicy and its limit of volumes on a node may change", () => {
+test("a CSI driver's fsGroupPolicy and its limit of volumes on a node may change", () => {
   const driver = { name: 'disk.example.com', nodeID: 'n', allocatable: { count: 8 } };
-  function change(resource, spec, changed, level) {
-    const { send, create } = cluster(level);
+  function change(resource, spec, changed) {
+    const { send, create } = cluster();
     create(`/apis/storage.k8s.io/v1/${resource}`, 'a', { spec });
     return send('PATCH', `/apis/storage.k8s.io/v1/${resource}/a`, { spec: changed });
   }
@@ -130,14 +122,13 @@ test("from level 8, a CSI driver's fsGroupPolicy and its limit of volumes on a n
     ['csidrivers', {}, { fsGroupPolicy: 'File' }],
     ['csinodes', { drivers: [driver] }, { drivers: [{ ...driver, allocatable: { count: 4 } }] }],
   ]) {
-    assert.is(change(...allowed, 8).code, 200);
-    assert.match(change(...allowed, 7).body.message, 'needs feature level 8');
+    assert.is(change(...allowed).code, 200);
   }
   assert.is(change('csidrivers', {}, { attachRequired: false }).code, 422);
   assert.is(change('csinodes', { drivers: [driver] }, { drivers: [{ ...driver, nodeID: 'm' }] }).code, 422);
 });
 
-test("from level 8, a Service's name may start with a digit, also in an Ingress", () => {
+test("a Service's name may start with a digit, also in an Ingress", () => {
   const backend = { service: { name: '1kubernetes', port: { number: 80 } } };
   const ingresses = '/apis/networking.k8s.io/v1/namespaces/default/ingresses';
   for (const [path, spec] of [
@@ -146,14 +137,13 @@ test("from level 8, a Service's name may start with a digit, also in an Ingress"
     [ingresses, { rules: [{ http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }] }],
   ]) {
     assert.is(cluster().create(path, '1kubernetes', { spec }).code, 201);
-    assert.match(cluster(7).create(path, '1kubernetes', { spec }).body.message, 'needs feature level 8');
   }
   assert.is(cluster().create(`${core}/services`, '1.a', { spec: { ports: [{ port: 80 }] } }).code, 422);
 });
 
-test("from level 8, a suspended Job's resources may change while it has no active pod", () => {
-  function change({ level, suspend = true, status = {}, image = 'i' }) {
-    const { send, create } = cluster(level);
+test("a suspended Job's resources may change while it has no active pod", () => {
+  function change({ suspend = true, status = {}, image = 'i' }) {
+    const { send, create } = cluster();
     create(jobs, 'a', { spec: { suspend, template: { spec: { containers, restartPolicy: 'Never' } } } });
     send('PATCH', `${jobs}/a/status`, { status });
     const changed = [{ name: 'c', image, resources: { requests: { cpu: '200m' } } }];
@@ -162,19 +152,17 @@ test("from level 8, a suspended Job's resources may change while it has no activ
   assert.is(change({}).body.spec.template.spec.containers[0].resources.requests.cpu, '200m');
   for (const refused of [{ suspend: false }, { status: { active: 1 } }, { image: 'other' }])
     assert.match(change(refused).body.message, 'field is immutable');
-  assert.match(change({ level: 7 }).body.message, 'needs feature level 8');
 });
 
-test("from level 8, a pod's init containers may be resized", () => {
-  function resize(level, fields) {
-    const { send, create } = cluster(level);
+test("a pod's init containers may be resized", () => {
+  function resize(fields) {
+    const { send, create } = cluster();
     const initContainers = (cpu) => [{ name: 'init', image: 'i', resources: { requests: { cpu } }, ...fields }];
     create(`${core}/pods`, 'a', { spec: { containers, initContainers: initContainers('1') } });
     return send('PATCH', `${core}/pods/a/resize`, { spec: { initContainers: initContainers('2') } });
   }
-  assert.is(resize(8).body.spec.initContainers[0].resources.requests.cpu, '2');
-  assert.match(resize(7).body.message, 'needs feature level 8');
-  assert.is(resize(7, { restartPolicy: 'Always' }).code, 200);
+  assert.is(resize().body.spec.initContainers[0].resources.requests.cpu, '2');
+  assert.is(resize({ restartPolicy: 'Always' }).code, 200);
 });
 
 test('from level 8, the write that asks for a health check port is answered with one', () => {

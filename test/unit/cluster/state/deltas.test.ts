@@ -130,7 +130,7 @@ function stateWithPods(level: number): State {
 }
 
 test('a binding as a delta is a fraction of the pod, and gives the same state', () => {
-  const [whole, compact] = times(2, () => stateWithPods(featureLevels.nodeHealth)) as [State, State];
+  const [whole, compact] = times(2, () => stateWithPods(featureLevels.deltas)) as [State, State];
   const ops = [bindOp(stored(whole, 'a'), 'node-1', 0)],
     deltas = withDeltas(compact, ops);
   assert.ok(encoded(deltas).length < encoded(ops).length / 6);
@@ -141,7 +141,7 @@ test('a binding as a delta is a fraction of the pod, and gives the same state', 
 });
 
 test('a delta is refused as its update would be, and a second write of its key stays whole', () => {
-  const state = stateWithPods(featureLevels.nodeHealth),
+  const state = stateWithPods(featureLevels.deltas),
     pod = stored(state, 'a');
   const ops = [bindOp(pod, 'node-1', 0)],
     deltas = withDeltas(state, ops);
@@ -167,7 +167,7 @@ test('below feature level 3, deltas are neither written nor applied', () => {
   const state = stateWithPods(featureLevels.podResize),
     ops = [bindOp(stored(state, 'a'), 'node-1', 0)];
   assert.is(withDeltas(state, ops), ops);
-  assert.not(commit(state, withDeltas(stateWithPods(featureLevels.nodeHealth), ops)).ok);
+  assert.not(commit(state, withDeltas(stateWithPods(featureLevels.deltas), ops)).ok);
 });
 
 test('pods that are alike share their containers, also after an update and a snapshot', () => {

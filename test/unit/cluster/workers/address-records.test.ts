@@ -19,15 +19,15 @@ const pod = (status) => ({
 });
 
 /** Simulates a worker node that receives state updates from a member. The cluster has one other node, with one pod. */
-function follow(level) {
-  let state = { ...emptyContents('10.96.0.0/16'), level };
+function follow() {
+  let state = { ...emptyContents('10.96.0.0/16') };
   let held = nothingHeld;
   const feed = createSharedFeed(state);
   const steps = [];
-  function write(key, object, newLevel = state.level) {
+  function write(key, object) {
     const previous = state.objects.get(key) ?? null;
     const from = state.revision;
-    state = { ...state, revision: from + 1, level: newLevel };
+    state = { ...state, revision: from + 1 };
     place(state, key, object);
     const type = previous === null ? 'ADDED' : 'MODIFIED';
     const { revision } = state;
@@ -48,21 +48,10 @@ function follow(level) {
   return { feed, steps, write, addresses, text: () => JSON.stringify([...linesOf(held.shared)]) };
 }
 
-test("a worker learns when a remote pod's address is assigned and released, but not the pod's name or other changes", () => {
-  const { write, addresses, text } = follow(7);
-  assert.is(addresses(), '10.244.1.5');
+test("a worker learns neither a remote pod's name nor its other changes", () => {
+  const { write, text } = follow();
   assert.not.match(text(), 'payroll');
   assert.is(write(podKey, pod({ conditions: [{ type: 'Ready', status: 'True' }] })), 0);
-  write(podKey, null);
-  assert.is(addresses(), '');
-});
-
-test('a worker knows no remote pod addresses below feature level 7, and receives them all when the level rises', () => {
-  const { feed, write, addresses } = follow(6);
-  assert.is(addresses(), 'unknown');
-  write('core/configmaps/default/other', { kind: 'ConfigMap', metadata: { name: 'other', uid: 'c' } }, 7);
-  assert.is(addresses(), '10.244.1.5');
-  assert.not.ok(feed.canResume(2));
 });
 
 const lostSince = (feed, revision) =>
@@ -71,8 +60,8 @@ const lostSince = (feed, revision) =>
     .lossesSince(revision)
     .flatMap(({ ips }) => ips);
 
-test("from level 8, a pod's start tells a worker nothing, and its end only the address", () => {
-  const { feed, write, addresses } = follow(8);
+test("a pod's start tells a worker nothing, and its end only the address", () => {
+  const { feed, write, addresses } = follow();
   assert.equal([feed.revision(), addresses()], [1, '']);
   assert.is(write(podKey, pod({ phase: 'Succeeded' })), 0);
   assert.equal([feed.revision(), lostSince(feed, 2), lostSince(feed, 3)], [3, ['10.244.1.5'], []]);
@@ -80,16 +69,8 @@ test("from level 8, a pod's start tells a worker nothing, and its end only the a
   assert.is(feed.revision(), 3);
 });
 
-test('no losses are sent below level 8, and the records are emptied when it turns on', () => {
-  const { feed, write, addresses } = follow(7);
-  write(podKey, pod({ podIP: '10.244.1.6' }));
-  assert.equal([lostSince(feed, 0), addresses()], [[], '10.244.1.6']);
-  write('core/configmaps/default/other', { kind: 'ConfigMap', metadata: { name: 'other', uid: 'c' } }, 8);
-  assert.equal([lostSince(feed, 0), addresses(), feed.canResume(3)], [[], '', false]);
-});
-
 test('a worker gets each loss once, in whatever batches its next member has applied the log', () => {
-  const { feed, steps, write } = follow(8);
+  const { feed, steps, write } = follow();
   write(podKey, null);
   write(podKey, pod({ podIP: '10.244.1.6' }));
   write(podKey, null);
@@ -107,7 +88,7 @@ test('a worker gets each loss once, in whatever batches its next member has appl
 });
 
 test("a deleted node loses its pods' addresses once, and an address outside its subnet is never lost", () => {
-  const { feed, write } = follow(8);
+  const { feed, write } = follow();
   const stray = { ...pod({ podIP: '10.0.0.1' }), metadata: { name: 'stray', namespace: 'default', uid: 'stray' } };
   write('core/pods/default/stray', stray);
   write('core/pods/default/stray', null);
@@ -117,7 +98,7 @@ test("a deleted node loses its pods' addresses once, and an address outside its 
 });
 
 test('an address that another pod has had all along is not lost', () => {
-  const { feed, write } = follow(8);
+  const { feed, write } = follow();
   write('core/pods/default/heir', { ...pod(), metadata: { name: 'heir', namespace: 'default', uid: 'heir' } });
   write(podKey, null);
   assert.equal(lostSince(feed, 0), []);
@@ -131,7 +112,7 @@ test("an update's losses are compressed, and its tokens are not", () => {
     tokens: [{ token: 'secret' }],
     losses: [{ subnet: { base: 1, size: 256 }, ips }],
   };
-  const [{ pieces }] = framesOf('session', 1, { head, own: [], shared: [], isCompact: true });
+  const [{ pieces }] = framesOf('session', 1, { head, own: [], shared: [] });
   const bytes = Buffer.concat(pieces.map(({ data }) => data));
   assert.ok(bytes.length < JSON.stringify(ips).length / 3);
   assert.ok(bytes.includes('"secret"'));

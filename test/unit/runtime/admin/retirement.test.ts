@@ -24,14 +24,14 @@ const replicatedOn = (...nodes) => ({
 });
 
 /** Plans the removal of the `leaving` nodes, by default c, from a cluster of a, b and c. */
-function decide({ leaving = ['c'], dead = [], cordoned = [], maxLevel, dependencies = [], volumes = [], ...flags }) {
+function decide({ leaving = ['c'], dead = [], cordoned = [], dependencies = [], volumes = [], ...flags }) {
   const names = ['a', 'b', 'c'];
   const nodes = names.map((name) => ({
     metadata: { name },
     spec: { unschedulable: cordoned.includes(name) },
     status: { conditions: [{ type: 'Ready', status: dead.includes(name) ? 'Unknown' : 'True' }] },
   }));
-  const members = names.map((name) => ({ name, maxLevel, liveness: dead.includes(name) ? 'dead' : 'alive' }));
+  const members = names.map((name) => ({ name, liveness: dead.includes(name) ? 'dead' : 'alive' }));
   const storage = { volumes: [{ name: 'local', claim: 'shop/db', requiredCopies: 1, copies: [] }, ...volumes] };
   const decision = decideRetirement({ leaving, nodes, status: { members }, storage, dependencies }, flags);
   const subjects = (items) => items.map(({ subject }) => subject);
@@ -57,7 +57,6 @@ const cases = [
   ['a dead node has no pods left to stop', { dead: ['c'] }, { drained: [], stopsPods: false }],
   ["--force stops a node's pods without a drain", { force: true }, { drained: [], stopsPods: true }],
   ['nothing is drained if no other node takes pods', { cordoned: ['a', 'b'] }, { drained: [], stopsPods: true }],
-  ["no node is drained if a member's release is too old", { maxLevel: 5 }, { drained: [], stopsPods: true }],
   [
     "a leaving node's local claim is moved",
     { dependencies: [localClaim] },

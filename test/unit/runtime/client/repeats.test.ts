@@ -13,7 +13,6 @@ import { withProjectLock } from '../../../../runtime/admin/deploy/live/lock.ts';
 import { releaseDomain } from '../../../../runtime/admin/ingress/release.ts';
 import { computer, runOn } from '../../../../runtime/client/computer.ts';
 import { requestLeave } from '../../../../runtime/client/leave.ts';
-import { sendWithPrecondition } from '../../../../runtime/client/preconditions.ts';
 import { createOnce, NoAnswer, sendPatiently } from '../../../../runtime/client/repeats.ts';
 import { createHttpTransport } from '../../../../runtime/client/transport.ts';
 import { within } from '../../../../runtime/client/waiting.ts';
@@ -262,18 +261,6 @@ test('each member gets a short try, and one that is only slow then gets the full
   const transport = createHttpTransport({ servers: ['https://stopped', 'https://slow'] });
   const answer = await runOn({ ...computer(), exchange }, () => transport.request({ method: 'POST', path: pods }));
   assert.equal([answer.status, tries], [200, ['stopped 3000', 'slow 3000', 'slow full']]);
-});
-
-test("a deletion that gets a precondition keeps its query's options", async () => {
-  for (const [query, options] of [
-    ['', {}],
-    ['?propagationPolicy=Background', { propagationPolicy: 'Background' }],
-    ['?gracePeriodSeconds=1', { gracePeriodSeconds: 1 }],
-  ]) {
-    const echo = async ({ body = '{"metadata":{"uid":"a"}}' }) => ({ status: 200, body });
-    const { body } = await sendWithPrecondition({ method: 'DELETE', path: `${pods}/web${query}` }, echo);
-    assert.equal(JSON.parse(body), { ...options, preconditions: { uid: 'a' } });
-  }
 });
 
 test('`within` runs its check immediately and also at the deadline, and accepts 0 as a result', async () => {

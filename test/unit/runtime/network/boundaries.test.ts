@@ -47,15 +47,9 @@ test('a closed project keeps its published ports and what its networks keep apar
     cache: { networks: { front: null } },
   };
   const project = { name: 'shop', services, networks: { front: {}, back: { internal: true } } };
-  const surroundings = {
-    imageOf: () => 'app:1',
-    claims: new Map(),
-    headless: new Map(),
-    level: 10,
-    podRanges: ['10.244.0.0/16'],
-  };
+  const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), podRanges: ['10.244.0.0/16'] };
   const closed = { ...project, 'x-shoal': { closed: true } };
-  assert.match(translate(closed, { ...surroundings, level: 9 }).refusals.join(), "can't be enforced");
+  assert.match(translate(closed, { ...surroundings, isPortable: true }).refusals.join(), "can't be enforced");
   const { plan } = translate(closed, surroundings);
   let objects = Objects.none;
   for (const policy of objectsOf(plan).filter(({ kind }) => kind === 'NetworkPolicy')) {

@@ -34,7 +34,7 @@ import type { NodeFacts, VolumeFacts } from './facts.ts';
 import { memoize } from '../../../../../cluster/memoize.ts';
 import { domainsOf, isVouchedFor } from '../../../../../cluster/objects/kinds/failure-domains.ts';
 import { storageServersIn } from '../../../../../cluster/state/nodes/servers.ts';
-import { failedChecksOf } from '../../../../../cluster/protocol/old-peers.ts';
+import { failedChecksOf } from '../../../../../cluster/objects/records/nodes/node-checks.ts';
 import { isWitnessNode } from '../../../../../cluster/objects/records/nodes/witness.ts';
 
 /** Given the time, a node that is cordoned only for maintenance keeps its copies. */

@@ -127,7 +127,6 @@ function decidingBackups(decide: (state: State, birth: Birth, call: RouteCall) =
   return deciding((state, call) => decide(state, call.birth(), call));
 }
 
-/** The schedule holds secrets, so it needs feature level 4. Results hold none, so older members may store them. */
 function onSchedule(
   decide: (state: State, record: BackupRecord, body: unknown, birth: Birth) => Decision,
 ): Route['handle'] {

@@ -30,7 +30,7 @@ export function setAside(state: State, namespace: string, body: unknown, nowWall
 
 /**
  * Keeps the volumes that the latest restore is about to replace until the request's `undoPoint` is stored. A request
- * without that field is a repeat, or comes from an older command.
+ * without that field is a repeat.
  */
 export function keepUntilSaved(state: State, namespace: string, body: unknown): readonly Op[] {
   const record = pointRecordOf(state, namespace);
@@ -47,7 +47,6 @@ export function keepUntilSaved(state: State, namespace: string, body: unknown): 
 
 /**
  * Lets the data that an automatic rollback has set aside expire, and also the unsaved volumes that the request names.
- * An older command names none, because it can't tell its user about them.
  */
 export function dismiss(state: State, namespace: string, volumes: readonly unknown[]): readonly Op[] {
   const record = pointRecordOf(state, namespace);

@@ -21,7 +21,7 @@ import { recordRenewal } from '../../../../../cluster/state/administrators.ts';
 
 export interface CertificatesAnswer {
   readonly caBundle: string;
-  /** The CA that signs now, in PEM. Absent in releases before 0.9.0. */
+  /** The CA that signs now, in PEM. */
   readonly ca?: string;
   /** RFC 3339. */
   readonly caExpiresAt: string;

@@ -6,7 +6,6 @@ import { standingOf } from '../../../../../actors/agents/paths/standing.ts';
 import { batchOf } from '../../../../../actors/agents/paths/targets.ts';
 import { afterProbe, afterTest, needsTest, nodesToSkip } from '../../../../../actors/agents/paths/verdict.ts';
 import { abridged } from '../../../../../actors/member/status/abridged.ts';
-import { partsOfProblem } from '../../../../../cluster/protocol/old-peers.ts';
 import { pathProblems } from '../../../../../actors/member/status/path-problems.ts';
 import { conditionFor, reportOf } from '../../../../../cluster/objects/network/path-report.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
@@ -99,7 +98,7 @@ test('status lists each pair once, and at most ten', () => {
     new Map(names.map((name, at) => [name, { isolated: false, paths: [broken(names[at ^ 1])] }])),
   );
   assert.is(problems.length, 15);
-  assert.equal(problems[0].parts, partsOfProblem({ message: problems[0].message }), 'as from an older peer');
+  assert.is(problems[0].message, `${problems[0].parts.cause}. ${problems[0].parts.fix}`);
   const listed = abridged({ problems }).problems;
   assert.is(listed.length, 11);
   assert.match(listed.at(-1).message, /^5 more paths are broken/);

@@ -11,8 +11,6 @@ import { newAuthority } from '../../../../../cluster/api/certificates/selfsigned
 import { caBundle, trustIn } from '../../../../../cluster/api/certificates/trust.ts';
 import { objectKey } from '../../../../../cluster/ids.ts';
 import { createOp, newborn, resources } from '../../../../../cluster/objects/objects.ts';
-import { applyEntry } from '../../../../../cluster/state/apply.ts';
-import { encodeMembers } from '../../../../../cluster/wire.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { authorityObject, tokenKeysObject } from '../../../../../runtime/peer/authority.ts';
 import { tlsSans } from '../../../../../runtime/cli/terminal/arguments.ts';
@@ -22,10 +20,9 @@ import { createApiWorld, startWallMs } from '../../../cluster/api/api-world.ts';
 const day = 86_400_000;
 
 /** `at` runs the controllers on a day of the cluster's life, and returns the state. */
-function foundCluster(level = 1) {
+function foundCluster() {
   const world = createApiWorld(),
     first = newAuthority('shoal-ca', randomUUID, startWallMs);
-  if (level > 1) applyEntry(world.state(), { index: 1, term: 0, kind: 'config', data: encodeMembers([], level) });
   const home = { resource: resources.namespaces, object: { kind: 'Namespace', metadata: { name: 'kube-system' } } };
   for (const { resource, object } of [home, authorityObject(first), tokenKeysObject()]) {
     world.write([createOp(resource, newborn({ apiVersion: 'v1', ...object }, { uid: randomUUID(), nowWallMs: 0 }))]);
@@ -65,8 +62,8 @@ test('a new CA takes over a year early, and the old keys are trusted until the o
   assert.ok(new X509Certificate(proxyIdentity(after).cert).verify(new X509Certificate(announced).publicKey));
 });
 
-test('from level 3, the new CA is trusted for a minute before it signs', () => {
-  const { first, at } = foundCluster(3),
+test('the new CA is trusted for a minute before it signs', () => {
+  const { first, at } = foundCluster(),
     minute = 1 / 1_440;
   const { upcoming } = trustIn(at(3_285));
   assert.ok(upcoming);

@@ -7,14 +7,11 @@ import { routesFor } from '../../../../../actors/agents/service/routes.ts';
 import { subnetProblems } from '../../../../../actors/member/status/network/subnet-problems.ts';
 import { formatSubnet } from '../../../../../cluster/objects/values/ipv4.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
-import { featureLevels } from '../../../../../cluster/release.ts';
 import { list } from '../../../../../cluster/state/query.ts';
-import { contentsOf, moveOn } from '../../../../../cluster/state/state.ts';
 import { addNode, create, createWorld, patch, remove } from '../leader-world.ts';
 
-function cluster(clusterCIDR = '10.244.0.0/16', level = featureLevels.initial) {
+function cluster(clusterCIDR = '10.244.0.0/16') {
   const world = createWorld();
-  moveOn(world.state, { ...contentsOf(world.state), level });
   world.lead();
   for (const n of [1, 2, 3]) addNode(world, n, { labels: `topology.kubernetes.io/zone:${n < 3 ? 'a' : 'b'}` });
   world.run(500);
@@ -69,7 +66,7 @@ test('a node waits while the range is full, and gets a subnet when one is freed 
 });
 
 test('a cluster that is out of subnets says so, keeps pods off the node, and takes a further range', () => {
-  const world = cluster('10.244.0.0/23', featureLevels.nodeHealth),
+  const world = cluster('10.244.0.0/23'),
     third = () => list(world.state, resources.nodes)[2].spec;
   assert.equal(third().taints, [{ key: 'shoal.dev/no-pod-subnet', effect: 'NoSchedule' }]);
   assert.match(

@@ -111,7 +111,7 @@ const withoutFile = (node) => ({
 test('an in-sync copy that returns with doubtful blocks votes before the epoch opens', () => {
   function after(toSave) {
     const record = { ...blockedWith(member('a'), { ...away('b'), toSave }, finished('d')), identical: true };
-    const next = review(record, { checksCopies: true });
+    const next = review(record);
     return [next.phase, nodes(next.copies.filter(({ role }) => role === 'member')), next.vote];
   }
   assert.equal(after(null), ['fencing', 'abd', null]);
@@ -181,17 +181,15 @@ test('a comparison starts at a new checkpoint and reports each copy', () => {
 
 test('a scrub starts when it is due, unless another one reads from the same node', () => {
   const record = { ...recordWith(member('a'), member('b'), member('c')), openedEpoch: 3, scrubAtMs: 1_000 };
-  const reviewAt = (wallMs, busy) =>
-    review(record, { checksCopies: true, wallMs, isScrubbing: (node) => node === busy });
+  const reviewAt = (wallMs, busy) => review(record, { wallMs, isScrubbing: (node) => node === busy });
   assert.is(reviewAt(999).comparison, null, 'it is not due yet');
   assert.is(reviewAt(1_000, 'b').comparison, null, 'b is busy');
   assert.is(reviewAt(1_000, 'd').comparison.origin, 'scrub');
 });
 
-test('a volume of an earlier release gets ticks with a new epoch, once the feature level allows', () => {
+test('a volume of an earlier release gets ticks with a new epoch', () => {
   const record = recordWith(member('a'), member('b'), member('c'));
-  assert.equal(review(record, { checksCopies: false }), record);
-  const { epoch, openedEpoch } = review(record, { checksCopies: true });
+  const { epoch, openedEpoch } = review(record);
   assert.equal({ epoch, openedEpoch }, { epoch: 4, openedEpoch: 0 });
 });
 
@@ -199,7 +197,7 @@ test('one tick less is what a power cut leaves, and two are a rollback', () => {
   const restarted = (node, count) =>
     member(node, { store: { ...store('s', 5), tick: { epoch: 3, count } }, marks: [] });
   const record = { ...recordWith(restarted('a', 7), restarted('b', 8), restarted('c', 9)), openedEpoch: 3 };
-  assert.is(inSync(review(record, { checksCopies: true })), 'bc');
+  assert.is(inSync(review(record)), 'bc');
 });
 
 /** An epoch with these members in the given phase. None of them has taken the mark that it was last asked for. */
@@ -283,7 +281,7 @@ test('damage on both copies that is too much for one vote is repaired in batches
   const found = (id) => ({ compared, finding: { id, verdict, failure: null } });
   const comparison = { id: 'c', since: 5, state: 'running' };
   const record = { ...recordWith(member('a', found('c/5')), member('b')), tables: 't', wantedCopies: 2, comparison };
-  const started = review(record, { checksCopies: true, redundancy: { copies: 2, minCopies: 1 } });
+  const started = review(record, { redundancy: { copies: 2, minCopies: 1 } });
   assert.equal(started.vote.blocks, blocks);
   const primary = { ...started.copies[0], report: { ...report, ...found('e4/first') } };
   const voted = review({ ...started, phase: 'comparing', copies: started.copies.with(0, primary) });
@@ -312,17 +310,17 @@ test('a copy that has failed before gets one try at breaking a tie, before the p
   ].map((copy) => ({ ...copy, base: null }));
   const vote = { blocks: null, isFinal: false };
   const tied = { ...recordWith(...copies), phase: 'comparing', openedEpoch: 2, vote };
-  const facts = { checksCopies: true, waitedMs: 60_000 };
+  const facts = { waitedMs: 60_000 };
   const runoff = review(tied, facts);
   assert.equal([runoff.phase, runoff.copies[2].role, runoff.vote.isFinal], ['fencing', 'member', false]);
 
-  const failedAgain = review(runoff, { checksCopies: true, down: ['c'] });
+  const failedAgain = review(runoff, { down: ['c'] });
   assert.equal([failedAgain.epoch, failedAgain.copies[2].role], [5, 'idle']);
   const last = review({ ...tied, vote: failedAgain.vote }, facts);
   assert.equal([last.phase, last.vote.isFinal], ['comparing', true]);
 });
 
-const fewer = (copies) => ({ checksCopies: true, redundancy: { copies, minCopies: 1 } });
+const fewer = (copies) => ({ redundancy: { copies, minCopies: 1 } });
 const repairing = (...copies) => ({ ...recordWith(...copies), openedEpoch: 3, repairsBlocks: true });
 const members = ({ copies }) => nodes(copies.filter(({ role }) => role === 'member'));
 

@@ -7,16 +7,13 @@ import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
 import { routesFor } from '../../../../../actors/agents/service/routes.ts';
 import { settingProblems } from '../../../../../actors/member/status/network/setting-problems.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
-import { featureLevels } from '../../../../../cluster/release.ts';
 import { list } from '../../../../../cluster/state/query.ts';
-import { contentsOf, moveOn } from '../../../../../cluster/state/state.ts';
 import { withoutConflicts } from '../../../../../runtime/network/traffic/claims.ts';
 import { addNode, create, createWorld, patch } from '../leader-world.ts';
 
 /** Objects go straight into the state, as those that an earlier release has stored. */
 function cluster() {
   const world = createWorld();
-  moveOn(world.state, { ...contentsOf(world.state), level: featureLevels.nodeHealth });
   world.lead();
   for (const n of [1, 2]) addNode(world, n);
   const add = (kind, path, rest, labels) => {

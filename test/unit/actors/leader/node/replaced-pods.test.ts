@@ -4,16 +4,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isActive } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { isReplaced } from '../../../../../cluster/objects/records/applications/outages.ts';
-import { featureLevels } from '../../../../../cluster/release.ts';
-import { contentsOf, createState, moveOn } from '../../../../../cluster/state/state.ts';
 import { timingsConfigMap } from '../../../../../cluster/state/nodes/timings.ts';
 import { createCluster, workload } from '../controllers/workload-world.ts';
 
 /** One replica, six seconds after its node fell silent. */
-function outage({ level = featureLevels.release05, pod = {}, others = [] } = {}) {
-  const state = createState();
-  moveOn(state, { ...contentsOf(state), level });
-  const cluster = createCluster(3, state);
+function outage({ pod = {}, others = [] } = {}) {
+  const cluster = createCluster(3);
   cluster.create(...others);
   cluster.create(workload('ReplicaSet', 'web', {}, pod));
   cluster.kubelet();
@@ -78,11 +74,10 @@ test('a replaced pod gives way to its replacement under a full quota', () => {
   assert.is(cluster.terminating().length, 1);
 });
 
-test("own tolerations, Kubernetes' timings and older levels delete the pod outright", () => {
+test("own tolerations and Kubernetes' timings delete the pod outright", () => {
   const key = 'node.kubernetes.io/unreachable';
   const tolerations = [{ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 5 }];
   assert.equal(outage({ pod: { tolerations } }).roles(), ['new']);
-  assert.equal(outage({ level: featureLevels.release04 }).roles(), ['new']);
   const data = { tolerationSeconds: '300' };
   const patient = outage({ others: [{ apiVersion: 'v1', kind: 'ConfigMap', metadata: timingsConfigMap, data }] });
   assert.equal(patient.roles(), ['old']);

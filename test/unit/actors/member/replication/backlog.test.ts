@@ -34,12 +34,9 @@ test("what exceeds the backlog's bound is applied at once", () => {
   assert.is(slicesOf([70_000, 1])[0], `1+${70_000 - 65_536}`);
 });
 
-test('the state may be larger with a larger heap, once every member can take its snapshot', () => {
-  const mebibytes = (level, heap) => Math.round(stateBytesMax(level, heap * 2 ** 20) / 2 ** 20);
-  assert.equal(
-    [mebibytes(3, 4_288), mebibytes(3, 6_000), mebibytes(3, 16_000), mebibytes(2, 16_000)],
-    [896, 1_200, 1_792, 896],
-  );
+test('the state may be larger with a larger heap', () => {
+  const mebibytes = (heap) => Math.round(stateBytesMax(heap * 2 ** 20) / 2 ** 20);
+  assert.equal([4_288, 6_000, 16_000].map(mebibytes), [896, 1_200, 1_792]);
 });
 
 test.run();

@@ -166,7 +166,7 @@ test('a joiner states its budget, and needs room for the state or for the limit'
   assert.is(levelsInNonce(nonce).maxLevel, thisRelease.maxLevel);
   assert.is(budgetInNonce(nonce), 448 * mebibyte);
   assert.is(budgetInNonce(nonceWithLevels('f'.repeat(32), thisRelease)), null);
-  assert.is(budgetInNonce(nonceWithLevels('f'.repeat(32), { minLevel: 1, maxLevel: 3 })), null);
+  assert.is(budgetInNonce('f'.repeat(32)), null);
   const leader = createLeader();
   for (let n = 0; n < 5; n++) leader.write(secret(`s${n}`, 900_000));
   assert.match(tooSmallToJoin(leader.state, 16 * mebibyte), /takes 4.3 MiB, and this machine can hold 4 MiB/);

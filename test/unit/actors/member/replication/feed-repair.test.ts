@@ -406,17 +406,16 @@ test('a snapshot that stalls, goes backwards or is older than the own state is g
 });
 
 test('a newcomer stays with the member that encodes a snapshot for it, but not for ever', () => {
-  const encoding = (saysPreparing) => (message) => sends(repairStep(server(50, 40).r, { type: 'message', from: self, message },
-    { ...serverView(server(50, 40)), saysPreparing, snapshotNow: () => null }, 0)).map((sent) => overWire(sent.message));
+  const encoding = (message) => sends(repairStep(server(50, 40).r, { type: 'message', from: self, message },
+    { ...serverView(server(50, 40)), snapshotNow: () => null }, 0)).map((sent) => overWire(sent.message));
   const a = asker();
   a.beats = new Map([[bob, 50], [carol, 50]]);
   tell(a, { type: 'look' });
   let [pull] = sends(timer(a, 'repair'));
-  assert.equal(encoding(false)(pull.message), [], 'an earlier release would refuse the message');
   const asked = [];
   while (asked.length <= limits.repairPollsMax + 1) {
     asked.push(pull.to);
-    const effects = hear(a, pull.to, encoding(true)(pull.message)[0]);
+    const effects = hear(a, pull.to, encoding(pull.message)[0]);
     [pull] = types(effects).includes('send') ? sends(effects) : sends(timer(a, 'repair'));
   }
   assert.is(asked.lastIndexOf(asked[0]), limits.repairPollsMax);

@@ -5,7 +5,6 @@ import * as assert from 'uvu/assert';
 import { decodeState, encodeState } from '../../../../../cluster/state/snapshot.ts';
 import { contentsOf } from '../../../../../cluster/state/state.ts';
 import { memoryProblems } from '../../../../../actors/member/status/memory/memory-problems.ts';
-import { codeOf } from '../../../../../cluster/protocol/old-peers.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { stateBytes } from '../../../../../cluster/state/capacity.ts';
 import { decodeMessage, encodeMessage } from '../../../../../cluster/wire.ts';
@@ -142,16 +141,10 @@ test('no debt is left once the objects that random writers grew are gone', () =>
   assert.equal(overdraft().values(), before);
 });
 
-test("a refusal is known by its code, or by release 0.4.0's sentence, with which ours still begin", () => {
-  const heard = (more) =>
-    codeOf(decodeMessage(encodeMessage({ kind: 'not-appended', ids: [], leader: null, ...more })));
-  const reason = "the cluster's state is full: it takes 57 MiB of 57 MiB, and this write doesn't fit.";
-  assert.is(heard({ reason }), 'StateFull');
-  assert.is(heard({ reason: 'not the leader' }), 'Retry');
-  for (const code of ['Retry', 'StateFull', 'ShareUsed']) assert.is(heard({ reason, code }), code);
-  const leader = createFullLeader(5);
-  exhaust(leader, lease, { account: 'a' });
-  assert.is(heard({ reason: leader.why.message }), 'StateFull');
+test("a refusal's code travels with it", () => {
+  const heard = (code) =>
+    decodeMessage(encodeMessage({ kind: 'not-appended', ids: [], leader: null, reason: '', code }));
+  for (const code of ['Retry', 'StateFull', 'ShareUsed']) assert.is(heard(code).code, code);
 });
 
 test.run();

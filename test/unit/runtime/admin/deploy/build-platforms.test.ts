@@ -18,7 +18,7 @@ const onPi = { deploy: { placement: { constraints: ['node.hostname == pi'] } } }
 const withData = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
 
 function unitsOf(services) {
-  const surroundings = { imageOf: () => 'app', claims: new Map(), headless: new Map(), level: 8, isDraft: true };
+  const surroundings = { imageOf: () => 'app', claims: new Map(), headless: new Map(), isDraft: true };
   return translate({ name: 'shop', services, volumes: { data: {} } }, surroundings).plan.units;
 }
 

@@ -27,7 +27,7 @@ async function deploy(services, from = { after: [] }, options = {}) {
   const { volumes = {}, directory = '/nowhere/shop', only = Object.keys(services), asBefore = false } = options;
   const project = { name: 'shop', services, volumes },
     installed = from.after;
-  const facts = { installed, choice: { className: 'replicated' }, level: asBefore ? 4 : 6, choices: {} };
+  const facts = { installed, choice: { className: 'replicated' }, choices: {} };
   const { plan: whole, refusals } = translate(project, {
     ...(await surroundingsOf(
       { directory, allServices: () => [], absolutePaths: () => new Set(['/mnt/media']) },
@@ -35,7 +35,7 @@ async function deploy(services, from = { after: [] }, options = {}) {
       facts,
     )),
     configOf: (name) => ({ volumes: volumesOfImage[services[name].image], ports: [] }),
-    dropsUnnamedVolumes: asBefore,
+    isOfRelease04: asBefore,
   });
   assert.equal(refusals, []);
   const plan = partOf(whole, only);

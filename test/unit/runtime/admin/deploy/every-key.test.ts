@@ -16,7 +16,6 @@ const surroundings = {
   variable: () => 'value',
   claims: new Map([['old', { className: 'local', size: '1Gi' }]]),
   headless: new Map(),
-  level: 7,
 };
 const translated = (file) => translate({ name: 'shop', ...file }, surroundings);
 

@@ -17,7 +17,6 @@ function deployed(file, { user, use, ...changes } = {}) {
       read: () => [{ path: '', data: Buffer.from('key'), isExecutable: (file.mode & 0o100) !== 0, ...file }],
       claims: new Map(),
       headless: new Map(),
-      level: 7,
       ...changes,
     },
   );
@@ -28,7 +27,7 @@ function deployed(file, { user, use, ...changes } = {}) {
 }
 
 const key = { mode: 0o600, owner: mine };
-const open = [deployed(key, { level: 6 }).workload];
+const open = [deployed(key, { isPortable: true }).workload];
 const cases = [
   ['a private file keeps its mode and owner', key, {}, '400 1000:100'],
   ['a group-executable file stays executable for its group', { mode: 0o750, owner: mine }, {}, '550 1000:100'],
@@ -49,7 +48,7 @@ const cases = [
     '400 33:0',
   ],
   ['a non-numeric uid is ignored', key, { use: { uid: 'www' } }, '400 1000:100, with a warning'],
-  ['below feature level 7, a private file is world-readable', key, { level: 6 }, '444 0:0, with a warning'],
+  ['on plain Kubernetes, a private file is world-readable', key, { isPortable: true }, '444 0:0, with a warning'],
   [
     'a private file that an older release deployed stays world-readable',
     key,

@@ -51,7 +51,7 @@ async function deploy(services, installed = [], { others = {}, choices = {}, ...
     all = { ...services, ...others };
   const compose = { directory, allServices: () => Object.keys(all), read: async () => ({ services: all }) };
   const translation = translate(project, {
-    ...(await surroundingsOf(compose, project, { installed, choice: {}, choices, level: 6 })),
+    ...(await surroundingsOf(compose, project, { installed, choice: {}, choices })),
     configOf: (name) => ({ volumes: all[name].volumes[0].target === '/data' ? ['/data'] : [], ports: [] }),
     ...changes,
   });

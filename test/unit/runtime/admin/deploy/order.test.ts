@@ -7,7 +7,7 @@ import { followersOf } from '../../../../../runtime/admin/deploy/changes/restart
 import { rollOut } from '../../../../../runtime/admin/deploy/rollout/rollout.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 
-const surroundings = { imageOf: () => 'app:1', directory: '/shop', claims: new Map(), headless: new Map(), level: 7 };
+const surroundings = { imageOf: () => 'app:1', directory: '/shop', claims: new Map(), headless: new Map() };
 const planOf = (services) => translate({ name: 'shop', services }, surroundings).plan;
 const needs = (name, restart) => ({ depends_on: { [name]: { condition: 'service_started', restart } } });
 const status = {

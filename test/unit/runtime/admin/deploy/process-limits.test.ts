@@ -14,8 +14,14 @@ import { translate } from '../../../../../runtime/admin/deploy/translate/transla
 import { ingressManifest } from '../../../../../runtime/admin/ingress/manifest.ts';
 import { ulimitsOf } from '../../../../../runtime/engines/shared/ulimits.ts';
 
-function translated(app, level = 7, others = {}) {
-  const surroundings = { imageOf: () => 'app:1', directory: '/shop', claims: new Map(), headless: new Map(), level };
+function translated(app, isPortable = false, others = {}) {
+  const surroundings = {
+    imageOf: () => 'app:1',
+    directory: '/shop',
+    claims: new Map(),
+    headless: new Map(),
+    isPortable,
+  };
   const result = translate({ name: 'shop', services: { app, ...others } }, surroundings);
   return { ...result, workload: result.plan.units[0].workload };
 }
@@ -35,7 +41,7 @@ test('pids_limit, ulimits and cpu_shares reach the container, even in a pod shar
   assert.equal(limitsFor(all), { cpuRequestMilli: 2_000, pidsLimit: 100, ulimits });
   assert.equal(limitsFor({ pids_limit: -1 }), { cpuRequestMilli: 1_000 });
   const guest = { network_mode: 'service:app', deploy: { resources: { limits: { pids: 7 } } } };
-  const { workload, refusals } = translated(all, 7, { guest });
+  const { workload, refusals } = translated(all, false, { guest });
   assert.equal([refusals, limitsIn(workload).pidsLimit, limitsIn(workload, {}, 1).pidsLimit], [[], 100, 7]);
 });
 
@@ -67,7 +73,7 @@ test("a pod in a confined (untrusted) namespace can lower the node's default pro
   assert.equal(limitsFor({ cpu_shares: 512, pids_limit: 9 }, rules), { cpuRequestMilli: 500, pidsLimit: 9 });
 });
 
-test("an invalid limit is refused with its key's name, and an older cluster ignores limits with a warning", () => {
+test("an invalid limit is refused with its key's name, and plain Kubernetes ignores limits with a warning", () => {
   for (const [app, expected] of [
     [{ pids_limit: 'many' }, 'app.pids_limit: the limit of processes must'],
     [{ cpu_shares: 1 }, 'app.cpu_shares: CPU shares must'],
@@ -75,7 +81,7 @@ test("an invalid limit is refused with its key's name, and an older cluster igno
     [{ ulimits: { nofile: { soft: -1, hard: 5 } } }, 'above its hard limit'],
   ])
     assert.match(translated(app).refusals.join(), expected);
-  assert.is(translated(all, 6).warnings.filter((line) => line.includes('feature level 7')).length, 3);
+  assert.is(translated(all, true).warnings.filter((line) => line.includes('needs a Shoal cluster')).length, 3);
 });
 
 test("process limits that an earlier release ignored take effect at the service's next restart, or as soon as they are edited", () => {

@@ -21,7 +21,7 @@ async function digestFor(app, choices, build = true) {
   const { images } = await resolveImages(
     client,
     request,
-    { installed: [], pods: [], nodes: [], choices, level: 6 },
+    { installed: [], pods: [], nodes: [], choices },
     { units: [] },
   );
   return images.get('app').image.split('@')[1];
@@ -70,7 +70,7 @@ test('a service of an inactive profile later gets the digest that was pinned for
     const project = { name: 'chat', services: { [name]: services[name] } };
     const request = { compose, project, namespace: 'chat', services: [name], push: async () => [built], step() {} };
     const draft = { units: [{ name, workload: { metadata: { name } } }] };
-    const facts = { installed: [], pods: [], nodes: [], choices, level: 6 };
+    const facts = { installed: [], pods: [], nodes: [], choices };
     return resolveImages(client, request, facts, draft);
   }
   const { choices } = await resolve('app', published, {});
@@ -102,7 +102,7 @@ test('a one-off that a rollback has left behind does not bring its newer image i
       push: async () => [built],
       step() {},
     };
-    const facts = { installed: [jobOf(newer)], pods: [], choices: {}, level: 6 };
+    const facts = { installed: [jobOf(newer)], pods: [], choices: {} };
     const draft = { units: [{ name: 'migrate', workload: jobOf(newer) }] };
     const { images } = await resolveImages({ ...clusterThatReadsImages(), get }, request, facts, draft);
     return images.get('migrate').image.split('@')[1];

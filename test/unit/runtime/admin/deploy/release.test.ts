@@ -53,12 +53,12 @@ test('an image is pinned to what the user means by its name', async () => {
     ['pushed by hand', {}, { ...stored, ...local(false, 1_000) }, '@stored'],
     ['built after that push', {}, { ...stored, ...local(false, 90_000) }, '@pushed'],
     ['only here', {}, { ...offline, ...local(true) }, '@pushed'],
-    ['a registry that is down', {}, { ...offline, ...running, ...local(true), pull: true }, '@running'],
+    ['a registry that is down, so a node is asked', {}, { ...offline, ...running, ...local(true), pull: true }, ''],
     ['nowhere', {}, offline, ''],
   ];
   for (const [what, service, changes, digest] of cases)
     assert.is(await pin('app:1', service, { ...sources, ...changes }), `app:1${digest}`, what);
-  assert.is(warnings.length, 2, 'only the tag that has moved, and the registry that is down');
+  assert.is(warnings.length, 1, 'only the tag that has moved');
   assert.is(await pin('app', {}, { ...sources, running: ['app@running'] }), 'app@running', 'latest');
   assert.is(await pin('app', {}, { ...sources, running: ['app'] }), 'app', 'one that runs without a digest');
 });

@@ -33,7 +33,7 @@ function cluster() {
 
 async function missing(units, { isThorough = true, installed = [] } = {}) {
   const options = { isThorough, timeoutMs: 1_000, step: () => undefined };
-  const texts = await missingParts(cluster(), { namespace: 'shop', units }, { installed, pods: [], level: 8 }, options);
+  const texts = await missingParts(cluster(), { namespace: 'shop', units }, { installed, pods: [] }, options);
   return texts.map((text) => text.split(';')[0]);
 }
 

@@ -9,7 +9,7 @@ import { objectsOf, translate } from '../../../../../runtime/admin/deploy/transl
 import { routesOf } from '../../../../../cluster/objects/network/ingress.ts';
 
 function translated(services, changes = {}) {
-  const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), level: 10, ...changes };
+  const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), ...changes };
   const { plan, refusals } = translate({ name: 'shop', services }, surroundings);
   const ofKind = (kind) => objectsOf(plan).filter((each) => each.kind === kind);
   return { units: plan.units, ofKind, refused: refusals.join('\n') };
@@ -66,7 +66,6 @@ test('a wrong schedule is refused by its key', () => {
   for (const schedule of ['0 3 * * *', [{ cron: '@daily' }], { cron: '@daily', command: 'clean' }])
     assert.match(translated({ web: site({ schedule }) }).refused, 'expected names with their settings');
   assert.match(translated(scheduled({}, { deploy: { mode: 'replicated-job' } })).refused, 'deploy.replicas: 0');
-  assert.match(translated(scheduled(), { level: 9 }).refused, 'feature level 10');
   assert.is(translated(scheduled(), { level: undefined, isPortable: true }).refused, '');
 });
 

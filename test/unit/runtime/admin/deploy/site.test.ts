@@ -6,7 +6,7 @@ import { translate } from '../../../../../runtime/admin/deploy/translate/transla
 
 function translated(options, service = {}, changes = {}) {
   const web = { ...service, 'x-shoal': { domain: 'example.com', port: 80, ...options } };
-  const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), level: 7, ...changes };
+  const surroundings = { imageOf: () => 'app:1', claims: new Map(), headless: new Map(), ...changes };
   const { plan, refusals } = translate({ name: 'shop', services: { web } }, surroundings);
   return { ...plan.units[0], refused: refusals.join() };
 }
@@ -47,12 +47,7 @@ test("an invalid x-shoal value is refused with its key's name, and the error nev
 test("a site password that can't be enforced is refused", () => {
   const password = 'ada:sesame';
   const published = { target: 80, published: '8080' };
-  for (const rest of [
-    [{ ports: [published] }],
-    [{ network_mode: 'host' }],
-    [{}, { level: 6 }],
-    [{}, { isPortable: true }],
-  ])
+  for (const rest of [[{ ports: [published] }], [{ network_mode: 'host' }], [{}, { isPortable: true }]])
     assert.match(translated({ password }, ...rest).refused, "can't be enforced");
   assert.is(translated({ password }, { ports: [{ ...published, host_ip: '127.0.0.1' }] }).refused, '');
   assert.match(translated({ password, domain: [], port: undefined }).refused, 'add x-shoal.domain');

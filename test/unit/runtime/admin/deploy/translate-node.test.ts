@@ -17,7 +17,6 @@ const surroundings = {
   read: () => [],
   claims: new Map(),
   headless: new Map(),
-  level: 6,
   absolutePaths: new Set(['/mnt/media']),
 };
 
@@ -98,7 +97,7 @@ test("a published port keeps its client's address, or the plan says that it does
   assert.equal(outcome({}), ['Local', true, true]);
   assert.equal(outcome({}, true), ['Local', false, false]);
   assert.equal(outcome({ hasOneNode: true }, false), ['Cluster', false, true]);
-  assert.equal(outcome({ hasOneNode: true, level: 4 }), ['Cluster', false, true]);
+  assert.equal(outcome({ hasOneNode: true, isPortable: true }), ['Cluster', false, true]);
   assert.equal(outcome({ hasOneNode: true, isRelayed: true }, true), ['Local', false, true]);
   assert.match(alone({ expose: ['80'], 'x-shoal': { domain: 'a.example.com' } }).warned, 'X-Forwarded-For');
 });
@@ -117,7 +116,7 @@ test('a stop signal may be spelled as Docker takes it', () => {
   for (const signal of ['SIGINT', 'int', '2'])
     assert.is(alone({ stop_signal: signal }).container.lifecycle.stopSignal, 'SIGINT');
   assert.match(alone({ stop_signal: 'SIGNONE' }).warned, 'there is no signal');
-  assert.match(alone({ stop_signal: 'SIGINT' }, { level: 4 }).warned, 'feature level 5');
+  assert.match(alone({ stop_signal: 'SIGINT' }, { isPortable: true }).warned, 'needs a Shoal cluster');
 });
 
 test("the image's health check is used, unless the file replaces it or runs a worker from the image", () => {
@@ -220,13 +219,13 @@ test("every spelling of a service's name resolves, except a domain of the projec
     'my-app': { container_name: 'My_App', hostname: 'a.example.com', networks: { n: { aliases: ['my.app', '2fa'] } } },
     web: { expose: ['80'], 'x-shoal': { domain: 'a.example.com' } },
   };
-  const aliases = (level) =>
-    translated(services, { level }).plan.units[0].network.map(
+  const aliases = (isPortable) =>
+    translated(services, { isPortable }).plan.units[0].network.map(
       ({ metadata }) => metadata.annotations['shoal.dev/dns-alias'],
     );
-  assert.equal(aliases(6), ['my_app,my.app', undefined, '2fa']);
-  assert.equal(aliases(5), ['my_app', undefined, undefined]);
-  assert.match(translated(services, { level: 5 }).warned, 'reach "my.app" only as my-app');
+  assert.equal(aliases(false), ['my_app,my.app', undefined, '2fa']);
+  assert.equal(aliases(true), ['my_app', undefined, undefined]);
+  assert.match(translated(services, { isPortable: true }).warned, 'reach "my.app" only as my-app');
 });
 
 test("a port on 127.0.0.1 is published for a service on the host's network, but restarts nothing unasked", () => {

@@ -69,10 +69,10 @@ test('a stateless service updates without a gap, behind its domains and ports', 
   );
 });
 
-test('a volume can turn data journaling off, once every node knows how', () => {
-  function outcome(value, level = 10) {
+test('a volume can turn data journaling off, except on plain Kubernetes', () => {
+  function outcome(value, isPortable = false) {
     const volumes = { db: { 'x-shoal': { data_journal: value } } };
-    const { find, refusals, warnings } = alone({ volumes: [named('db')] }, { volumes }, { level });
+    const { find, refusals, warnings } = alone({ volumes: [named('db')] }, { volumes }, { isPortable });
     const { annotations } = find('PersistentVolumeClaim', 'db').metadata;
     return [
       annotations?.['shoal.dev/data-journal'],
@@ -80,11 +80,11 @@ test('a volume can turn data journaling off, once every node knows how', () => {
     ];
   }
   for (const off of [false, 'false']) assert.equal(outcome(off), ['false', []]);
-  for (const on of [true, 'true', undefined]) assert.equal(outcome(on), [undefined, []]);
-  assert.equal([outcome(true, 11)[0], outcome(undefined, 11)[0]], ['true', undefined]);
+  for (const on of [true, 'true']) assert.equal(outcome(on), ['true', []]);
+  assert.equal(outcome(undefined), [undefined, []]);
   assert.match(outcome('no')[1][0], 'expected true or false');
-  assert.is(outcome(false, 9)[0], undefined);
-  assert.match(outcome(false, 9)[1][0], 'ignored');
+  assert.is(outcome(false, true)[0], undefined);
+  assert.match(outcome(false, true)[1][0], 'ignored');
 });
 
 test('port 80 goes through the Ingress controller if that has it', () => {
@@ -108,7 +108,7 @@ test('whatever differs from Compose is said', () => {
       'services.shop_db.logging: ignored: the nodes keep and rotate logs',
       'services.web.ports: 80 is not published',
       'services.web.ports: 127.0.0.1:9229 is not published',
-      'services.web.ports: clients appear to have a private address',
+      'services.web.ports: clients that connect to a node without one of its pods appear to have a private address',
       "services.web.x-shoal.domain: every request comes from the proxy's private address",
     ],
   );
@@ -119,6 +119,7 @@ test('every name leads to every port, and headless Services do that outside Shoa
   assert.equal(find('Service', 'shop-db').metadata.annotations, {
     'shoal.dev/all-ports': 'true',
     'shoal.dev/dns-alias': 'shop_db',
+    'shoal.dev/unready-fallback': 'true',
   });
   assert.equal(find('Service', 'database').spec.selector, find('Deployment', 'shop-db').spec.template.metadata.labels);
   const portable = translated(shop, { isPortable: true, headless: new Map([['web', false]]) });
@@ -263,7 +264,7 @@ test("what can't work is refused by its service and key", () => {
     ['post_start.user', { post_start: [{ command: ['a'], user: 'root' }] }],
     ['user', { user: 'constructor' }],
     ['platform', { platform: 'wasi/wasm' }],
-    ['extra_hosts', { extra_hosts: ['host.docker.internal=host-gateway'] }],
+    ['extra_hosts', { extra_hosts: ['no such name=host-gateway'] }],
     ['security_opt', { security_opt: ['seccomp=profile.json'] }],
     ['ports', { ports: [{ target: 80, published: '80', host_ip: '192.168.1.2' }] }],
     ['volumes', { volumes: [bind('/etc/timezone')] }],

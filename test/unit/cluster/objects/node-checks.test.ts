@@ -2,8 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { describeFinding } from '../../../../cluster/objects/records/nodes/node-checks.ts';
-import { checksIn, isStopping } from '../../../../cluster/protocol/old-peers.ts';
+import { checksIn, describeFinding, isStopping } from '../../../../cluster/objects/records/nodes/node-checks.ts';
 
 const released = {
   disk: 'the disk is failing: why',

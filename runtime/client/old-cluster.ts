@@ -1,0 +1,45 @@
+// Keeps commands from changing a cluster below the assumed feature level, which would ignore some of what they ask for.
+// Reading such a cluster is allowed, so that its owner can see what to upgrade.
+
+import { at, numberAt } from '../../cluster/objects/fields.ts';
+import { assumedLevel, featureLevels, previousRelease } from '../../cluster/release.ts';
+import type { HttpRequest, HttpResponse } from '../../sdk/environment.ts';
+
+export class OldCluster extends Error {}
+
+/** Rejects with `OldCluster` if `write` must not be sent. `read` sends a GET to the same cluster. */
+export type LevelCheck = (write: HttpRequest, read: Read) => Promise<void>;
+type Read = (path: string) => Promise<HttpResponse>;
+
+/** It asks the cluster only once, unless that gets no answer. */
+export function createLevelCheck(): LevelCheck {
+  let asked: Promise<number | undefined> | undefined;
+  return async ({ path }, read) => {
+    // This is how a cluster that is held at an old level leaves it.
+    if (path === '/shoal/v1/upgrade') return;
+    asked ??= readLevel(read, path).catch((error: unknown) => {
+      asked = undefined;
+      throw error;
+    });
+    const level = await asked;
+    if (level === undefined || level >= assumedLevel) return;
+    const { version } = previousRelease;
+    throw new OldCluster(
+      `nothing was changed: the cluster is at feature level ${level}, and this command needs ${assumedLevel}. ` +
+        `Upgrade it to ${version} with that release's command, and then run \`shoal upgrade finish\``,
+    );
+  };
+}
+
+/** Undefined if the cluster doesn't tell this user. The status needs no quorum, but a colleague may not read it. */
+async function readLevel(read: Read, writtenPath: string): Promise<number | undefined> {
+  const status = await read('/shoal/v1/status');
+  if (status.status === 200) {
+    const body: unknown = JSON.parse(status.body);
+    return at(body, 'upgrade') === undefined ? featureLevels.initial : numberAt(body, 'upgrade.level');
+  }
+  const namespace = /\/namespaces\/([^/?]+)/.exec(writtenPath)?.[1];
+  if (status.status !== 403 || namespace === undefined) return undefined;
+  const facts = await read(`/shoal/v1/deploy/${namespace}`);
+  return facts.status === 200 ? numberAt(JSON.parse(facts.body), 'level') : undefined;
+}
