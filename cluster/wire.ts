@@ -5,7 +5,7 @@
 // `WireRefusal`; everything else has exactly the type it says, within the limits, and shares no memory with
 // the frame. A number on the wire, once given a meaning, keeps it: tables grow at the end.
 
-import type { Entry, LogMember, SnapshotMeta } from './protocol/log.ts';
+import type { Entry, LogMember } from './protocol/log.ts';
 import type { FeedBatch } from './protocol/gossip.ts';
 import type { CommandId, LoggedCommand } from './objects/commands.ts';
 import type { JoinMessage, PeerMessage } from './messages.ts';
@@ -20,9 +20,8 @@ import type { Plain } from './wire/codec.ts';
 import { Fields, guarded, isRefusal, malformed } from './wire/fields.ts';
 import type { WireRefusal } from './wire/fields.ts';
 import {
-  packAddresses, packLogMessage, packMember, packMembers, packMeta, readAddresses, readLogMessage, readMember,
-  readMembers, readMeta,
-} from './wire/log.ts';
+  packAddresses, packLogMessage, packMember, packMembers, readAddresses, readLogMessage, readMember,
+  readMembers, } from './wire/log.ts';
 import {
   packFeed, packGossipMessage, packRepairMessage, readFeed, readGossipMessage, readRepairMessage,
 } from './wire/gossip.ts';
@@ -94,11 +93,6 @@ function decodeConfig(data: Uint8Array): ConfigData | WireRefusal {
 
 /** An entry's bytes never change, and are looked at when it comes, is taken in, and is committed. */
 const membersIn = new WeakMap<Uint8Array, ConfigData | WireRefusal>();
-
-/** What the disk keeps beside a snapshot's data. */
-export const encodeSnapshotMeta = (meta: SnapshotMeta): Uint8Array => packOwn([packMeta(meta)]);
-export const decodeSnapshotMeta = (data: Uint8Array): SnapshotMeta | WireRefusal =>
-  decode(data, 'meta', limits.messageBytesMax, readMeta);
 
 function decode<T>(
   frame: Uint8Array, what: string, bytesMax: number, read: (fields: Fields) => T,

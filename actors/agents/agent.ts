@@ -68,11 +68,8 @@ export interface ContainerStart {
   done(result: RuntimeResult): void;
 }
 
-/** Returns null if the agent has nothing to do on this node, for example because its port is absent. */
-export type AgentFactory = (services: PeerServices, paths: Reachability) => Agent | null;
-
 export interface AgentDefinition<Made extends Agent = Agent> {
-  /** Like an `AgentFactory`. It is called again after the agent has failed. */
+  /** Null if the agent has nothing to do on this node, as when its port is absent. It is called again after the agent has failed. */
   create(services: PeerServices, siblings: Siblings): Made | null;
   /** What it holds expires within seconds, so it restarts within one. */
   readonly isUrgent?: boolean;

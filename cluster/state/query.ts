@@ -2,7 +2,7 @@
 // by who gets it; it stays as it is when the state moves on, and is the same array until something in it
 // changes.
 
-import type { ObjectKey, ResourceName, Revision } from '../ids.ts';
+import type { ObjectKey, ResourceName } from '../ids.ts';
 import { controllerOf, keyOf } from '../objects/objects.ts';
 import type { KubeObject, Pod } from '../objects/types.ts';
 import { orphansOf } from './indexes.ts';
@@ -83,8 +83,6 @@ const keyed = (resource: ResourceName, object: KubeObject): Keyed =>
 /** How many there are of each resource that ever had some, sorted. */
 export const objectCounts = ({ objects }: State): readonly (readonly [ResourceName, number])[] =>
   objects.resources().map((resource) => [resource, objects.count(resource)]);
-
-export const lastRevision = (state: State): Revision => state.revision;
 
 /** The owner uids that something in the state refers to, sorted: where garbage may hang. */
 export const ownerUids = (state: State): readonly string[] => contentsOf(state).byOwner.keys();

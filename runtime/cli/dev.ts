@@ -25,7 +25,7 @@ import type { Node } from '../../cluster/objects/types.ts';
 import { createNetworkIdentity } from '../replication/libp2p.ts';
 import { portMax, WrongCall } from './terminal/arguments.ts';
 import { openClient } from '../client/requests.ts';
-import type { Answer, Client } from '../client/requests.ts';
+import type { Answer, RawClient } from '../client/requests.ts';
 import { serveDashboard } from './dashboard.ts';
 import { emptied } from '../admin/machine/emptied.ts';
 import { freePort } from '../host/free-port.ts';
@@ -154,7 +154,7 @@ async function run(session: Session): Promise<void> {
 }
 
 /** A peer with a quorum, which can let others in. */
-interface Door { readonly client: Client; readonly listen: string; readonly status: PeerStatus }
+interface Door { readonly client: RawClient; readonly listen: string; readonly status: PeerStatus }
 
 /** Peers that start again need a moment to find each other. */
 async function findDoor(session: Session): Promise<Door> {
@@ -193,7 +193,7 @@ async function letIn(session: Session, n: number, runtime: RuntimeChoice, door: 
 }
 
 /** A Deployment that comes before its nodes are ready would crowd on the first. */
-async function nodesReady({ peers, progress }: Session, client: Client): Promise<void> {
+async function nodesReady({ peers, progress }: Session, client: RawClient): Promise<void> {
   await until({ pollMs: lookEveryMs }, async (waitedMs) => {
     const ready = readyNodes(await client.send('GET', '/api/v1/nodes'));
     progress.step(`waiting for the nodes: ${ready} of ${peers} ready`);

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Deployment, KubeObject, Node, Service } from '../../cluster/objects/types.ts';
 import { openClient } from '../client/requests.ts';
-import type { Client } from '../client/requests.ts';
+import type { RawClient } from '../client/requests.ts';
 import { until } from '../client/waiting.ts';
 import type { Progress } from '../client/progress.ts';
 import { readYamlDocuments } from '../host/yaml-file.ts';
@@ -45,7 +45,7 @@ function example(): KubeObject[] {
 }
 
 /** Creates it, or brings what is there to what the file says. */
-async function apply(client: Client, object: KubeObject): Promise<void> {
+async function apply(client: RawClient, object: KubeObject): Promise<void> {
   const path = collections[object.kind];
   if (path === undefined) throw new Error(`the example holds a ${object.kind}, which is not expected there`);
   const { status, body } = await client.send('POST', path, object);
@@ -53,7 +53,7 @@ async function apply(client: Client, object: KubeObject): Promise<void> {
   else if (status >= 400) throw new Error((JSON.parse(body) as { message: string }).message);
 }
 
-async function available(client: Client, progress: Progress): Promise<void> {
+async function available(client: RawClient, progress: Progress): Promise<void> {
   await until({ pollMs }, async (waitedMs) => {
     const found = await client.json<Deployment>('GET', `${collections['Deployment']}/hello`);
     const wanted = found.spec.replicas ?? 1, ready = found.status?.availableReplicas ?? 0;
@@ -66,7 +66,7 @@ async function available(client: Client, progress: Progress): Promise<void> {
 }
 
 /** Where the page is, on each node. */
-async function addresses(client: Client): Promise<string[]> {
+async function addresses(client: RawClient): Promise<string[]> {
   const service = await client.json<Service>('GET', `${collections['Service']}/hello`);
   const nodes = await client.json<{ items: Node[] }>('GET', '/api/v1/nodes');
   const ips = nodes.items.flatMap(({ status }) =>

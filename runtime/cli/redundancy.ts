@@ -5,7 +5,7 @@ import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { quorum, votersAmong } from '../../cluster/log/voters.ts';
 import type { RawClient } from '../client/requests.ts';
 import { until } from '../client/waiting.ts';
-import { exceptionLines, reservationOf } from './status/survival.ts';
+import { exceptionLines, survivalCaveat } from './status/survival.ts';
 
 /** Promotion takes a few round trips. After this long, something is wrong that waiting won't fix. */
 const promotionTimeoutMs = 15_000;
@@ -37,7 +37,7 @@ export function describeRedundancy({
 }: Pick<PeerStatus, 'survives' | 'survival' | 'members'>): string {
   if (survives > 0) {
     const more = survives > 1 ? `, and keeps its quorum if ${survives} fail` : '';
-    const verdict = reservationOf(survival) ?? `The cluster survives the failure of any one node${more}.`;
+    const verdict = survivalCaveat(survival) ?? `The cluster survives the failure of any one node${more}.`;
     return [verdict, ...exceptionLines(survival)].join('\n');
   }
   const servers = members.filter(({ witness }) => !witness).length;

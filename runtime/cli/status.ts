@@ -15,7 +15,7 @@ import { domainColumns, domainRows } from './ingress/domains.ts';
 import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
 import { describeWorkers, showOwnStatus, workerColumns, workerRows } from './status/worker-status.ts';
-import { exceptionLines, reservationOf, roomLines } from './status/survival.ts';
+import { exceptionLines, survivalCaveat, roomLines } from './status/survival.ts';
 import { placementLines } from './status/placement.ts';
 import { transferText } from '../../cluster/objects/records/backups/task-progress.ts';
 import { table } from '../client/table.ts';
@@ -87,7 +87,7 @@ function verdict(found: PeerStatus): string {
   const { survives, survival } = found;
   if (found.members.length === 1) return pc.yellow('The cluster has one member, so it is down whenever that machine is.');
   if (survives === 0) return pc.yellow('The loss of one more voter would stop writes.');
-  const reservation = reservationOf(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
-  const text = reservation === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(reservation);
+  const caveat = survivalCaveat(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
+  const text = caveat === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(caveat);
   return [text, ...exceptionLines(survival, found.problems), ...roomLines(survival)].join('\n');
 }

@@ -16,9 +16,6 @@ export type ClientFlags = KubeconfigFlags;
 
 export type { Answer };
 
-/** The older name of `RawClient`. */
-export type Client = RawClient;
-
 /** Sends requests by their path. The SDK's `Client` works with kinds and objects instead. */
 export interface RawClient {
   readonly server: string;
@@ -32,7 +29,7 @@ export interface RawClient {
 }
 
 /** Tries the cluster's members in turn, unless `flags` names a context or a server. */
-export function openClient(flags: ClientFlags, guard?: WriteGuard): Client {
+export function openClient(flags: ClientFlags, guard?: WriteGuard): RawClient {
   const endpoint = endpointOf(flags), [server = ''] = endpoint.servers;
   const options = { repeatsWrites: true, isPooled: false, guard, ...endpoint.servers.length > 1 && { connectMs: failoverMs } };
   return {
@@ -48,24 +45,24 @@ export function openClient(flags: ClientFlags, guard?: WriteGuard): Client {
 }
 
 /** A client of the member in `dir` that never fails over to another. For a worker: a client of the members, with its few rights. */
-export function openLocalClient(dir: string): Client {
+export function openLocalClient(dir: string): RawClient {
   return openClient(localWorker({ dir }) === null ? { dir, server: openClient({ dir }).server } : { kubeconfig: workerKubeconfig(dir) });
 }
 
 /** A client that waits out an election, or the restart of the only member that it knows. */
-export function patient(client: Client): Client {
+export function patient(client: RawClient): RawClient {
   const patience = { outageMs: volumeTaskLimits.outageMsMax, pollMs: volumeTaskLimits.pollMs, statuses: [429, 503, 504] };
   return { ...client, ...withJson((...call) => sendPatiently(requestOf(...call), () => client.send(...call), patience)) };
 }
 
 /** Creates an object whose name is free, even if the member that is asked dies meanwhile. */
-export function createIn<T extends { readonly metadata: { readonly name: string } }>(client: Client, collection: string, object: T): Promise<T> {
+export function createIn<T extends { readonly metadata: { readonly name: string } }>(client: RawClient, collection: string, object: T): Promise<T> {
   const path = `${collection}/${encodeURIComponent(object.metadata.name)}`;
   return createOnce(() => client.json<T>('POST', collection, object), () => client.json<T>('GET', path).catch(nullIfMissing));
 }
 
-function withJson(send: Client['send']): Pick<Client, 'send' | 'json'> {
-  async function json<T>(...call: Parameters<Client['send']>): Promise<T> {
+function withJson(send: RawClient['send']): Pick<RawClient, 'send' | 'json'> {
+  async function json<T>(...call: Parameters<RawClient['send']>): Promise<T> {
     const { status, body } = await send(...call);
     if (status >= 400) throw errorOf(status, body);
     return JSON.parse(body) as T;

@@ -7,7 +7,6 @@ import type { Study } from './experiment/study.ts';
 import type { Workload } from './experiment/workload.ts';
 import type { MetricName } from './model/metrics.ts';
 import { version } from './model/version.ts';
-import { reportText } from './results/blocks.ts';
 import type { Block } from './results/blocks.ts';
 import { caseName, caseTitle, compare } from './results/compare.ts';
 import type { Comparison, RunResult } from './results/compare.ts';
@@ -23,10 +22,6 @@ import { sweepPlot, tradeoffPlot } from './results/sweep-plots.ts';
 import { outcomesCsv, taskTables } from './results/task-tables.ts';
 import { comparisonTable, csvFiles, tradeoffTable } from './results/text.ts';
 import { splitsTime, timePlot, timeTable } from './results/time-plot.ts';
-
-/** Returns the summary for the terminal. */
-export const writeReport = (experiment: Study, results: readonly RunResult[], dir: string): string =>
-  reportText(writeResults(experiment, results, dir));
 
 /** Returns the report's tables, plots and warnings. */
 export function writeResults(experiment: Study, results: readonly RunResult[], dir: string): Block[] {

@@ -6,8 +6,6 @@ import type { Study } from './experiment/study.ts';
 import type { Run, RunResult } from './results/compare.ts';
 import { executeRun } from './run.ts';
 
-export type WorkerReply = RunResult | { readonly badInput: string };
-
 serveJobs(async (run: Run): Promise<RunResult> => {
   const study = workerData as Study;
   if ('scenarios' in study) return (await import('./scenario-run.ts')).playRun(study, run);

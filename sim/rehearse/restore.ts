@@ -19,8 +19,6 @@ import type { StandIn } from './stand-ins.ts';
 
 /** Time for ReplicaSets to adopt their pods before Deployments look at them. */
 const adoptionMs = 200;
-/** With five voters, the chance that none of these seeds elects a given one is about 0.1 %. */
-const seedsTriedMax = 30;
 
 export function withRestored<T>(snapshot: Snapshot, script: (cluster: Cluster) => Promise<T>): Promise<T> {
   const images = [
@@ -34,18 +32,6 @@ export function withRestored<T>(snapshot: Snapshot, script: (cluster: Cluster) =
     if (short === undefined) return script(cluster);
     throw new BadInput(`cannot reproduce ${applicationId(short)} in the simulator: ${missingReason(cluster, short)}`);
   });
-}
-
-/** Losing the leader costs more than losing another node, so the simulated cluster should elect the same one. */
-export async function seedElecting(leader: string | undefined, snapshot: Snapshot): Promise<number> {
-  for (let seed = 1; leader !== undefined && seed <= seedsTriedMax; seed += 1) {
-    const elected = await withCluster({ ...snapshot, seed }, async (cluster) => {
-      await waitUntil(cluster, () => cluster.leader() !== undefined);
-      return cluster.leader()?.name;
-    });
-    if (elected === leader) return seed;
-  }
-  return snapshot.seed;
 }
 
 async function restoreNodes(cluster: Cluster, { down }: Snapshot): Promise<void> {

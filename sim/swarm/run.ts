@@ -4,7 +4,6 @@ import { splitKey } from '../../cluster/ids.ts';
 import { limits } from '../../cluster/limits.ts';
 import { notificationRecordKey } from '../../cluster/objects/records/notifications.ts';
 import { resources } from '../../cluster/objects/objects.ts';
-import { digestOf } from '../../cluster/state/digest.ts';
 import { excusesAtRest, unsettled } from '../world/check/convergence.ts';
 import type { ConvergenceView, Unsettled } from '../world/check/convergence.ts';
 import type { FaultPlan } from '../world/faults/plan.ts';
@@ -248,6 +247,3 @@ function viewWithTolerations(world: World): ConvergenceView {
   const view = viewOf(world);
   return { ...view, tolerating: toleratingPods(view.history.state, view.lost) };
 }
-
-/** The digest of the committed state, for comparing runs. */
-export const digestOfRun = ({ world }: RunResult): string => digestOf(world.checker.history.state);

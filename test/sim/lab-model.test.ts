@@ -10,7 +10,8 @@ import { learnedPeaks } from '../../sim/lab/engine/timeline/estimates.ts';
 import { drawOutages } from '../../sim/lab/experiment/failures.ts';
 import { podSpecOf, templateOf } from '../../sim/lab/model/types.ts';
 import { compare } from '../../sim/lab/results/compare.ts';
-import { comparisonText } from '../../sim/lab/results/text.ts';
+import { tableText } from '../../sim/lab/results/blocks.ts';
+import { comparisonTable } from '../../sim/lab/results/text.ts';
 import { asking } from '../unit/actors/leader/scheduler/placement-world.ts';
 import { kill, load, play, timesOf } from './lab-study.ts';
 import { workload as workloadOf } from './manifests.ts';
@@ -250,7 +251,7 @@ function reportOf(downtimes) {
       metrics: { downtime },
     })),
   );
-  return comparisonText(compare(runs)[0]);
+  return tableText(comparisonTable(compare(runs)[0]));
 }
 
 test('a verdict names who beats a policy if the table does not show it', () => {
@@ -378,7 +379,7 @@ test('a parameter sweep over several policies compares them at equal parameter v
     seed: 1,
     metrics: { downtime },
   }));
-  assert.match(comparisonText(compare(runs)[0]), /b@1 .* \+3\n +b@2 .* \+7$/m);
+  assert.match(tableText(comparisonTable(compare(runs)[0])), /b@1 .* \+3\n +b@2 .* \+7$/m);
 });
 
 test('sampling a workload keeps the services of each application together', async () => {

@@ -9,7 +9,8 @@ import { createRandom } from '../../cluster/random.ts';
 import { byPriority, WaitingGangs } from '../../sim/lab/engine/gangs/waiting.ts';
 import { Pending } from '../../sim/lab/engine/timeline/pending.ts';
 import { drawOutages } from '../../sim/lab/experiment/failures.ts';
-import { writeReport } from '../../sim/lab/report.ts';
+import { writeResults } from '../../sim/lab/report.ts';
+import { reportText } from '../../sim/lab/results/blocks.ts';
 import { outcomeWarnings } from '../../sim/lab/results/outcome-warnings.ts';
 import { scaleFor, yAxis } from '../../sim/lab/results/plots.ts';
 import { executeRun } from '../../sim/lab/run.ts';
@@ -40,7 +41,7 @@ async function report(options) {
   const experiment = load(options);
   const results = [];
   for (const run of experiment.runs) results.push(await executeRun(experiment, run));
-  return writeReport(experiment, results, dir);
+  return reportText(writeResults(experiment, results, dir));
 }
 
 test('every gang and plain task ends with one outcome, and each bad one has a warning', async () => {

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { loadStudy } from '../../sim/lab/experiment/study.ts';
-import { writeReport } from '../../sim/lab/report.ts';
+import { writeResults } from '../../sim/lab/report.ts';
+import { reportText } from '../../sim/lab/results/blocks.ts';
 import { playRun } from '../../sim/lab/scenario-run.ts';
 import { workload } from './manifests.ts';
 
@@ -31,7 +32,7 @@ test("a sweep sets a scenario's field, and gets the usual tables and plots", asy
     results.map(({ metrics }) => metrics.unavailability),
     [10, 10, 40, 40],
   );
-  assert.match(writeReport(loaded, results, dir), /default@8s +8 ± 0 .*\+6 ± 0 +worse/);
+  assert.match(reportText(writeResults(loaded, results, dir)), /default@8s +8 ± 0 .*\+6 ± 0 +worse/);
   assert.match(readFileSync(join(dir, 'default_default_default_downtime.svg'), 'utf8'), 'faults[0].for');
 });
 
@@ -52,7 +53,7 @@ test("a run's warnings reach the report", async () => {
   const loaded = await study('faults[0].for');
   const [run] = loaded.runs;
   loaded.scenarios.set(run.id, { ...loaded.scenarios.get(run.id), faults: [{ at: '1s', kill: 'pod app=typo' }] });
-  const report = writeReport(loaded, [await playRun(loaded, run)], dir);
+  const report = reportText(writeResults(loaded, [await playRun(loaded, run)], dir));
   assert.match(report, 'Warning: policy default@2s, seed 1: there was no running pod app=typo');
 });
 

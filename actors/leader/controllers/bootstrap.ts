@@ -28,9 +28,6 @@ import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts
 import { unguarded } from './culprits.ts';
 import type { PerObject } from './culprits.ts';
 
-/** The kubelet writes the port of its peer's API on its Node. */
-export const apiPortAnnotation = 'shoal.dev/api-port';
-
 const initialNamespaces = ['default', 'kube-node-lease', 'kube-public', 'kube-system'] as const;
 const theKey = 'bootstrap/cluster';
 const serviceName = 'kubernetes';

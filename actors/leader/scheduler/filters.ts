@@ -16,8 +16,6 @@ import { replicatedVolumeFilter } from './replicated-volumes.ts';
 import { topologySpreadFilter } from './topology-spread.ts';
 import { isPortTaken } from './view.ts';
 import { volumeBindingFilter, volumeRestrictionsFilter } from './volume-binding.ts';
-import { standaloneFilter } from './standalone.ts';
-import type { StandaloneFilter } from './standalone.ts';
 import { isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 
@@ -117,7 +115,7 @@ const nodeResourcesFit: Filter = {
 
 const lacks = (asked: number, taken: number, there: number): boolean => asked > 0 && taken + asked > there;
 
-export const filters: readonly StandaloneFilter[] = [
+export const filters: readonly Filter[] = [
   nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,
   nodePorts, nodeResourcesFit,
   volumeRestrictionsFilter,
@@ -127,4 +125,4 @@ export const filters: readonly StandaloneFilter[] = [
   topologySpreadFilter,
   podAffinityFilter,
   podAntiAffinityFilter,
-].map(standaloneFilter);
+];

@@ -13,8 +13,6 @@ import { replicaLocalityScore } from './replicated-volumes.ts';
 import { soleVoterScore } from './sole-voter.ts';
 import { spareImageScore } from './spare-images.ts';
 import { topologySpreadScore } from './topology-spread.ts';
-import { standaloneScore } from './standalone.ts';
-import type { StandaloneScore } from './standalone.ts';
 
 export type { Score };
 
@@ -78,7 +76,7 @@ function fewest(counts: readonly number[]): readonly number[] {
   return counts.map((n) => (most === 0 ? 100 : Math.floor(((most - n) * 100) / most)));
 }
 
-export const scores: readonly StandaloneScore[] = [
+export const scores: readonly Score[] = [
   leastAllocated, balancedAllocation, taintToleration, spread,
   nodeAffinityScore,
   podAffinityScore,
@@ -88,4 +86,4 @@ export const scores: readonly StandaloneScore[] = [
   domainSpreadScore,
   projectVolumesScore,
   soleVoterScore,
-].map(standaloneScore);
+];

@@ -14,7 +14,7 @@ import { splitKey } from '../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { limits } from '../../../cluster/limits.ts';
 import type { Change } from '../../../cluster/state/types.ts';
-import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
 import { isEnded, isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { runtimeOf } from '../../agents/pod/runtime-fit.ts';
 import { isForScheduler } from './bind.ts';
@@ -141,21 +141,6 @@ export function assumePod(view: ClusterView, key: ObjectKey, pod: Pod, node: str
 /** Takes an assumed pod back; one that the state shows stays. */
 export function forgetPod(view: ClusterView, key: ObjectKey): void {
   if (view.pods.get(key)?.assumed === true) removePod(view, key);
-}
-
-/** Everything that the view counts, as one text, for comparing views. */
-export function viewText(view: ClusterView): string {
-  const maps = <K extends string | number>(map: ReadonlyMap<K, unknown>): unknown =>
-    [...map].sort(([a], [b]) => (a < b ? -1 : 1));
-  const nodes = view.ordered.map((one) => ({
-    name: one.name, ready: one.ready, taints: one.taints, soft: one.softTaints, allocatable: {
-      ...one.allocatable, others: maps(one.allocatable.others),
-    },
-    used: { ...one.used, others: maps(one.used.others) }, owners: maps(one.owners),
-    priorities: maps(one.priorities),
-    hostPorts: [...one.hostPorts].map(([port, ips]) => [port, maps(ips)]).sort(),
-  }));
-  return canonicalText({ nodes, nominated: maps(view.nominated) });
 }
 
 // ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────

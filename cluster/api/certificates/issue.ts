@@ -15,7 +15,6 @@ import type { CertificateRequest } from './request.ts';
 import { nameOf, readSigner, signCertificate } from './x509.ts';
 
 export type { Usage };
-export { ecdsaWithSha256, extension } from './der.ts';
 export { serial } from './x509.ts';
 
 export interface Issue {

@@ -11,8 +11,6 @@ import { AsnConvert } from '@peculiar/asn1-schema';
 import { SubjectPublicKeyInfo } from '@peculiar/asn1-x509';
 import { PKCS1_SHA256, PKCS1_SHA384, PKCS1_SHA512 } from 'micro-rsa-dsa-dh/rsa.js';
 import type { IPKCS } from 'micro-rsa-dsa-dh/rsa.js';
-import { bitsOf, oidOf, sequenceIn, wholeOf } from './der.ts';
-import type { Element } from './der.ts';
 
 export interface Signed {
   readonly content: Uint8Array;
@@ -34,18 +32,6 @@ export function signatureError(signed: Signed): string | null {
     return result === true ? null : result || scheme.failure;
   } catch {
     return scheme.failure;
-  }
-}
-
-/** @deprecated Use `signatureError`. */
-export function signatureProblem(content: Uint8Array, id: Element, signature: Element, key: Element): string | null {
-  try {
-    return signatureError({
-      content, algorithm: oidOf(sequenceIn(id)?.[0]) ?? '', signature: bitsOf(signature) ?? new Uint8Array(),
-      key: AsnConvert.parse(wholeOf(key), SubjectPublicKeyInfo),
-    });
-  } catch {
-    return 'x509: unsupported elliptic curve or key';
   }
 }
 

@@ -14,7 +14,6 @@ import { canonicalText, sameContent } from '../../canonical.ts';
 import { limits } from '../../limits.ts';
 import type { JsonSchema, ValidationRule } from './definition.ts';
 import type { StatusCause } from '../../objects/types.ts';
-import { finish } from '../../protocol/computations.ts';
 import type { Sliced } from '../../protocol/computations.ts';
 import { compile, errorText, isProgram } from '../cel/compile.ts';
 import type { Environment, Program } from '../cel/compile.ts';
@@ -128,14 +127,6 @@ ValidationRule): string {
 
 /** What all rules of one object may cost together. */
 export interface RuleBudget { left: number }
-
-/**
- * Field errors of the value by the rules of its schema and of all schemas within. `old`: undefined where
- * there
- * was none. `path`: empty for the object itself.
- */
-export const checkRules = (...given: Parameters<typeof checkingRules>): readonly StatusCause[] =>
-  finish(checkingRules(...given));
 
 export function* checkingRules(
   schema: JsonSchema, value: Json, old: Json | undefined, path = '',

@@ -71,7 +71,8 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
     const own = isInFolder ? pathInProject(folder.directory, resolve(path)) : null;
     // A line that can't be stored may hold the deployer's own credentials, so it is kept only if a service gets it anyway.
     const keepsLines = own !== null && folder?.envFiles.includes(own) === true;
-    const { storable, others } = sortedOut(found, keepsLines ? own : null);
+    const { storable, others } = partitionByStorable(found);
+    reportUnstorable(others, keepsLines ? own : null);
     values = { ...values, ...storable };
     const names = Object.keys(storable);
     if (own !== null) files.push({ path: own, names, lastNames: names, lines: keepsLines ? others : {} });
@@ -82,18 +83,19 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
     warn(`${name} selects an image. To let each deployment set it, run \`shoal compose env rm ${name}\``);
 }
 
+function partitionByStorable(found: Values): { storable: Values; others: Values } {
+  const { storable = [], others = [] } = Object.groupBy(Object.entries(found), ([name, value]) =>
+    whyNotStorable(name, value) === null ? 'storable' : 'others',
+  );
+  return { storable: Object.fromEntries(storable), others: Object.fromEntries(others) };
+}
+
 /** `envFile` is the path of the file if services read it. */
-function sortedOut(found: Values, envFile: string | null): { storable: Values; others: Values } {
-  const storable: [string, string][] = [];
-  const others: [string, string][] = [];
-  for (const [name, value] of Object.entries(found)) {
-    const problem = whyNotStorable(name, value);
-    (problem === null ? storable : others).push([name, value]);
-    if (problem === null) continue;
-    if (envFile === null || selectsSources(name)) warn(`${name} is left out: ${problem}`);
+function reportUnstorable(values: Values, envFile: string | null): void {
+  for (const [name, value] of Object.entries(values)) {
+    if (envFile === null || selectsSources(name)) warn(`${name} is left out: ${whyNotStorable(name, value)}`);
     else computer().console.log(`${name} is kept only for the services that read ${envFile}.`);
   }
-  return { storable: Object.fromEntries(storable), others: Object.fromEntries(others) };
 }
 
 async function valuesIn(path: string): Promise<Values> {

@@ -6,7 +6,7 @@ import { owningPeer } from '../../api/http/revocation.ts';
 import { agreed } from '../../client/ask.ts';
 import { localWorker } from '../../client/kubeconfig-choice.ts';
 import { openClient, openLocalClient } from '../../client/requests.ts';
-import type { Client, ClientFlags } from '../../client/requests.ts';
+import type { RawClient, ClientFlags } from '../../client/requests.ts';
 import { renewCertificate } from '../certs/certs.ts';
 import { findCredentials } from '../certs/credentials.ts';
 import { forgetMember, savedContexts } from '../saved-contexts.ts';
@@ -44,7 +44,7 @@ export async function leave(name: string | undefined, flags: LeaveFlags, isConfi
   forgetMember(contexts, wanted, status);
 }
 
-async function removeWorker(client: Client, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags, id?: string): Promise<void> {
+async function removeWorker(client: RawClient, name: string, mayBeAlive: boolean, { yes, force }: LeaveFlags, id?: string): Promise<void> {
   if (yes !== true && mayBeAlive) await agreed(name, removalWarning(name));
   computer().console.log(await requestLeave(client, { name, id, ...force === true && { force } }, name));
   computer().console.error('It held no key of the cluster, so nothing needs to be rotated. If it was stolen, change the Secrets that its pods used.');

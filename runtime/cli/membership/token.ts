@@ -13,7 +13,7 @@ import { joinTokenText, readJoinToken } from '../../peer/join-token.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { virtualJoinAddress } from '../status/floating-ips.ts';
 import { openClient, createIn } from '../../client/requests.ts';
-import type { Client, ClientFlags } from '../../client/requests.ts';
+import type { RawClient, ClientFlags } from '../../client/requests.ts';
 import type { OutputFlag } from '../../../sdk/output-option.ts';
 import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/nodes/witness.ts';
 
@@ -31,7 +31,7 @@ export async function createToken(flags: ClientFlags & { readonly ttl: number; r
 }
 
 /** Makes a token, good for `ttlMs`, and returns its text. */
-export async function makeToken(client: Client, ttlMs: number, isWorker = false, isWitness = false): Promise<string> {
+export async function makeToken(client: RawClient, ttlMs: number, isWorker = false, isWitness = false): Promise<string> {
   const draw = (length: number): string => Array.from({ length },
     () => alphabet[computer().randomInt(alphabet.length)]).join('');
   const token = { id: draw(6), secret: draw(16) }, secret = (isWorker ? workerTokenSecret : secretFromToken)(token, computer().wallMs() + ttlMs);

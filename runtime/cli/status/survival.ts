@@ -5,7 +5,7 @@ import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { Survival } from '../../../cluster/protocol/dependencies.ts';
 
 /** Replaces the sentence with "survives" for a cluster that has a voter to spare. Null if that sentence is true. */
-export function reservationOf(survival: Survival | undefined): string | null {
+export function survivalCaveat(survival: Survival | undefined): string | null {
   const quorum = 'The cluster keeps its quorum if any one node fails';
   if (survival === undefined) return `${quorum}. This peer does not check the applications.`;
   if (survival.verdict === 'yes') return null;

@@ -15,7 +15,7 @@ import type { Resize } from '../../streams/flows/sizer.ts';
 import type { OnFallback } from '../shared/log-rotation.ts';
 import type { ControlGroups } from './cgroup.ts';
 import { createCollector } from './collector.ts';
-import { commandLine, findProgram, programPaths } from './image.ts';
+import { commandLine, programPaths } from './image.ts';
 import type { Builtins } from './image.ts';
 import { makeInput } from './input.ts';
 import { enterMounts, needsPlan, planMounts } from './mount-namespace.ts';
@@ -71,8 +71,6 @@ export interface ProcessContainer {
   logEnded(): boolean;
   /** How one more program is started in it. Rejects if it can't be, or if a volume doesn't respond. */
   prepareEntry(place: Place, command: readonly string[], signal: AbortSignal): Promise<Entry>;
-  /** @deprecated Blocks the peer while a volume hangs. Use `prepareEntry`. */
-  entry(place: Place, command: readonly string[]): Entry;
   /** Of its terminal, if it has one. */
   readonly resize: Resize;
   /** Called whenever its log grew or ended; returns what ends that. */
@@ -335,12 +333,6 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
     return entryOrThrow(prepare(place, command, located));
   }
 
-  function entry(place: Place, command: readonly string[]): Entry {
-    const [name = ''] = command, cwd = workingDir(), path = environment(record, dir, place)['PATH'] ?? '';
-    const located = existsSync(onHost(cwd)) ? findProgram(name, path, cwd, onHost) ?? noProgram(name) : noWorkingDir(cwd);
-    return entryOrThrow(prepare(place, command, located));
-  }
-
   /** It can't be started: written down, so that it stays so. */
   function fail(code: number, message: string): void {
     record = { ...record, failed: { message, code, atMs: Date.now() } };
@@ -430,7 +422,7 @@ export function createProcessContainer(machine: Machine, initial: ContainerRecor
   refresh();
   if (!hasExited() && last !== 'created' || last === 'exited' && !collector.done()) beginWatching();
   return {
-    id, record: () => record, fact, start, stop, update, destroy, refresh, program, logEnded, prepareEntry, entry, resize,
+    id, record: () => record, fact, start, stop, update, destroy, refresh, program, logEnded, prepareEntry, resize,
     onLog(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

@@ -3,7 +3,7 @@
 import { csvText } from '../../scenario/output/csv.ts';
 import { plural } from '../../scenario/output/table.ts';
 import { metricNames, metrics } from '../model/metrics.ts';
-import { table, tableText } from './blocks.ts';
+import { table } from './blocks.ts';
 import type { Table } from './blocks.ts';
 import type { Comparison, Difference, RunResult } from './compare.ts';
 import type { Estimate } from './statistics.ts';
@@ -100,8 +100,6 @@ function differenceText({ policy, baseline, better, unserved }: Difference): str
   if (!unserved) return better === policy ? 'better' : 'worse';
   return `${better === policy ? 'better, but' : `worse, but ${baseline}`} left out ${plural(unserved, 'task')}`;
 }
-
-export const comparisonText = (comparison: Comparison): string => tableText(comparisonTable(comparison));
 
 export function comparisonTable(comparison: Comparison): Table {
   const { policies, differences } = comparison;

@@ -13,8 +13,8 @@ import type { PeerMessage } from '../../../cluster/messages.ts';
 import { createRandom } from '../../../cluster/random.ts';
 import type { Command } from '../../../cluster/state/types.ts';
 import {
-  decodeCommand, decodeFeed, decodeMembers, decodeMessage, decodeSnapshotMeta, encodeCommand, encodeFeed,
-  encodeMembers, encodeMessage, encodeSnapshotMeta, isRefusal,
+  decodeCommand, decodeFeed, decodeMembers, decodeMessage, encodeCommand, encodeFeed,
+  encodeMembers, encodeMessage, isRefusal,
 } from '../../../cluster/wire.ts';
 
 const alice = peerId('12D3KooWAlice'), bob = peerId('12D3KooWBob');
@@ -229,7 +229,6 @@ test('feed, commands, members and snapshot meta come back as they were', () => {
   for (const command of commands) assert.equal(decodeCommand(encodeCommand(command)), command);
   assert.equal(decodeMembers(encodeMembers(members)), members);
   assert.equal(decodeMembers(encodeMembers([])), []);
-  assert.equal(decodeSnapshotMeta(encodeSnapshotMeta(meta)), meta);
 });
 
 test('what was decoded does not change when the frame is used again', () => {

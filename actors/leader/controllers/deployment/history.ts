@@ -80,10 +80,6 @@ export function exactMaxRevision(sets: readonly ReplicaSet[]): bigint {
   return sets.map(exactRevisionOf).reduce((most, one) => one > most && one < 2n ** 63n ? one : most, 0n);
 }
 
-// For programs written against release 0.1.0, which expect numbers.
-export const revisionOf = (object: { readonly metadata: ObjectMeta }): number => Number(exactRevisionOf(object));
-export const maxRevision = (sets: readonly ReplicaSet[]): number => Number(exactMaxRevision(sets));
-
 /** The annotations of the ReplicaSet that is the newest revision from now on. */
 export function newSetAnnotations(
   deployment: Deployment, known: Readonly<Record<string, string>> | undefined, revision: bigint | number,

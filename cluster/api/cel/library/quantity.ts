@@ -2,7 +2,7 @@
 //
 // Source of facts: k8s.io/apiserver pkg/cel/library/quantity.go and semverlib.go, semver.org for the order.
 
-import { formatQuantity, parseQuantity } from '../../../objects/quantity.ts';
+import { parseQuantity } from '../../../objects/quantity.ts';
 import type { Quantity } from '../../../objects/quantity.ts';
 import { global, method, traversal } from '../functions.ts';
 import type { Overload } from '../functions.ts';
@@ -15,9 +15,6 @@ const unit = 1_000_000_000n;
 
 const quantity = (value: Quantity): Opaque => new Opaque('kubernetes.Quantity', value, String(value.nano));
 const nanos = (value: Opaque): bigint => (value.data as Quantity).nano;
-
-/** How Kubernetes writes it: quantities are told apart by what they count, not by how they were written. */
-export const quantityText = (value: Opaque): string => formatQuantity(value.data as Quantity);
 
 const malformed =
   new Fault("quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'");

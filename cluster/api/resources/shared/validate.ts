@@ -25,10 +25,6 @@ export function invalid(errors: Errors, field: string, value: unknown, detail: s
   add(errors, 'FieldValueInvalid', field, `Invalid value: ${show(value)}`, detail);
 }
 
-export function typeInvalid(errors: Errors, field: string, value: unknown, detail: string): void {
-  add(errors, 'FieldValueTypeInvalid', field, `Invalid value: ${show(value)}`, detail);
-}
-
 export function forbidden(errors: Errors, field: string, detail: string): void {
   add(errors, 'FieldValueForbidden', field, 'Forbidden', detail);
 }

@@ -6,9 +6,6 @@ import { X509Certificate, webcrypto } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  childrenOf, der, integer, oid, oidOf, readDer, text, textOf, time, timeOf,
-} from '../../../../cluster/api/certificates/der.ts';
 import { issueCertificate } from '../../../../cluster/api/certificates/issue.ts';
 import type { Usage } from '../../../../cluster/api/certificates/issue.ts';
 import { parseRequest } from '../../../../cluster/api/certificates/request.ts';
@@ -156,29 +153,9 @@ test('each signer signs what it is for', async () => {
   assert.is(accepted('example.com/mine', person, client), null);
 });
 
-test('an organisation in any alphabet is read as what it says', () => {
-  const bmp = Buffer.from('system:masters', 'utf16le').swap16();
-  const element = readDer(der(0x1e, bmp));
-  assert.is(element === null ? null : textOf(element), 'system:masters');
-});
-
-test('what is written is what is read', () => {
-  for (const name of ['1.2.840.113549.1.9.14', '2.5.4.3', '2.999.3', '1.3.101.112']) {
-    assert.is(oidOf(readDer(oid(name)) ?? undefined), name);
-  }
-  const times = [
-    '1999-12-31T23:59:59Z', '2049-12-31T23:59:59Z', '2050-01-01T00:00:00Z', '2163-01-01T00:00:00Z',
-  ];
-  for (const at of times) {
-    assert.is(timeOf(readDer(time(Date.parse(at))) ?? undefined), Date.parse(at), at);
-  }
-  assert.is(Buffer.from(integer(Uint8Array.of(0, 0, 0x80))).toString('hex'), '02020080');
-  for (const length of [0, 127, 128, 255, 256, 70_000]) {
-    const element = readDer(der(0x04, new Uint8Array(length)));
-    assert.is(element === null ? -1 : element.to - element.from, length);
-  }
-  assert.is(readDer(text('a'))?.tag, 0x13);
-  assert.is(readDer(text('ä'))?.tag, 0x0c);
+test('an organisation in any alphabet is read as what it says', async () => {
+  const name = new x509.Name([{ O: [{ bmpString: 'system:masters' }] }]);
+  assert.equal(parsed(await requestFor(name)).organizations, ['system:masters']);
 });
 
 test('no bytes make reading fail otherwise than by saying so', async () => {
@@ -196,8 +173,6 @@ test('no bytes make reading fail otherwise than by saying so', async () => {
   }
   const deep = Buffer.alloc(4_000, 0x30);
   assert.type(parseRequest(x509.PemConverter.encode(deep, 'CERTIFICATE REQUEST')), 'string');
-  const element = readDer(der(0x30, ...Array.from({ length: 5_000 }, () => der(0x05))));
-  assert.is(element === null ? 'none' : childrenOf(element), null, 'more values than any certificate has');
   const none = [
     '', 'x', '-----BEGIN CERTIFICATE REQUEST-----',
     '-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----',

@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get } from '../../../../cluster/state/query.ts';
 import { createApiWorld } from './api-world.ts';
-import { maxRevision, revisionOf } from '../../../../actors/leader/controllers/deployment/history.ts';
+import { exactMaxRevision, exactRevisionOf } from '../../../../actors/leader/controllers/deployment/history.ts';
 import { statefulSet } from '../../../../cluster/api/resources/apps.ts';
 import { createKubeletWorld } from '../../actors/agents/kubelet-world.ts';
 import { createCluster } from '../../actors/leader/controllers/workload-world.ts';
@@ -71,7 +71,7 @@ test('the leader acts on all of them, and an invalid one can be deleted', () => 
   cluster.kubelet(3);
   assert.is(cluster.get('deployments', 'web').status.readyReplicas, 1);
   const sets = cluster.all('replicasets');
-  assert.equal([sets.map(revisionOf), maxRevision(sets)], [[1], 1]);
+  assert.equal([sets.map(exactRevisionOf), exactMaxRevision(sets)], [[1n], 1n]);
   cluster.remove('sts', 'invalid.now', { foreground: true });
   cluster.kubelet(2);
   assert.equal(cluster.names('sts'), ['web']);

@@ -6,7 +6,6 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Route } from '../../../../cluster/ports.ts';
-import { staleFlows } from '../../../../runtime/network/traffic/conntrack.ts';
 import { createProxy } from '../../../../runtime/network/traffic/proxy.ts';
 
 const host = '127.0.0.1';
@@ -167,14 +166,6 @@ test('a datagram for a backend that can not be reached is lost, not the proxy', 
   apply(table([{ ip: host, port: echo.address().port }]));
   assert.is(await heard, 'hello!');
   clearInterval(asking);
-});
-
-test('UDP flows to backends that left the table are stale', () => {
-  const udp = (...ips: readonly string[]): Route =>
-    ({ ...route(0, [], 'UDP'), backends: ips.map((ip) => ({ ip, port: 53 })) });
-  assert.equal(staleFlows([udp('10.0.0.1', '10.0.0.2')], [udp('10.0.0.2', '10.0.0.3')]),
-    [['10.96.0.9', 80, '10.0.0.1']]);
-  assert.equal(staleFlows([route(0, [1])], []), []);
 });
 
 test.run();

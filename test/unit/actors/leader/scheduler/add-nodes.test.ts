@@ -2,7 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { addNodes, assumePod, createView, updateView, viewText } from '../../../../../actors/leader/scheduler/view.ts';
+import { addNodes, assumePod, createView, updateView } from '../../../../../actors/leader/scheduler/view.ts';
+import { viewText } from './view-text.ts';
 import { keyOf, resources } from '../../../../../cluster/objects/objects.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 

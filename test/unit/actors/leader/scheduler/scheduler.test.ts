@@ -12,7 +12,8 @@ import { thereAlready } from '../../../../../actors/leader/scheduler/notice.ts';
 import { placePod } from '../../../../../actors/leader/scheduler/placement.ts';
 import { preempt } from '../../../../../actors/leader/scheduler/preemption.ts';
 import { candidateOf, requestOf } from '../../../../../cluster/objects/kinds/requests.ts';
-import { assumePod, createView, forgetPod, updateView, viewText } from '../../../../../actors/leader/scheduler/view.ts';
+import { assumePod, createView, forgetPod, updateView } from '../../../../../actors/leader/scheduler/view.ts';
+import { viewText } from './view-text.ts';
 import type { ClusterView } from '../../../../../actors/leader/scheduler/view.ts';
 import {
   createPodQueue, hasPod, moveUp, nextDueMs, offer, retry, setAside, takePod,
@@ -183,11 +184,6 @@ test('scores are integers from 0 to 100', () => {
   if (pod === undefined) throw new Error('no pod');
   const view = viewOf(world.state);
   const rated = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), view.ordered, view)]);
-  // Programs written for release 0.1.0 pass no view.
-  const withoutView = scores.map(({ name, rate }) => [name, ...rate(candidateOf(pod), view.ordered)]);
-  assert.equal(withoutView, rated.map(([name, ...rates]) => [name, ...view.ordered.map((_, i) => rates[i] ?? 0)]));
-  const reasons = (node) => filters.flatMap(({ explain }) => explain(candidateOf(pod), node));
-  assert.equal([true, false].map((ready) => reasons({ ...view.ordered[0], ready })), [[], ['node(s) were not ready']]);
   assert.equal(rated, [
     ['LeastAllocated', 87, 74],
     ['BalancedAllocation', 87, 75],
