@@ -46,7 +46,7 @@ const simLevels = {
 
 /** Packages without a door to the world, by folder of the core. */
 const purePackages: Readonly<Record<string, readonly string[]>> = {
-  cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', 'fflate', '@scure/base', 'micro-rsa-dsa-dh', 'asn1js',
+  cluster: ['msgpackr', 'yaml', '@noble/curves', '@noble/hashes', 're2js', 'fflate', '@exodus/bytes', 'micro-rsa-dsa-dh', 'asn1js',
     ...['csr', 'ecc', 'pkcs8', 'rsa', 'schema', 'x509'].map((name) => `@peculiar/asn1-${name}`)],
   actors: ['xstate', 'yaml', '@noble/hashes'],
 };
@@ -70,7 +70,7 @@ const entries = [
 
 /** What the core may not touch, and why. */
 const bans: readonly { readonly pattern: RegExp; readonly why: string; readonly except?: RegExp }[] = [
-  { pattern: /\bDate\.now\b|\bnew Date\(\)|\bperformance\b/, why: 'ambient time' },
+  { pattern: /\bDate\.now\b|\bnew Date\(\)|\bperformance\b|\bTemporal\.Now\b/, why: 'ambient time' },
   { pattern: /\bMath\.random\b|\bcrypto\b|\brandomUUID\b/, why: 'ambient randomness' },
   { pattern: /(?<![.\w])(setTimeout|setInterval|setImmediate|queueMicrotask)\s*\((?!fn)/,
     why: 'ambient timers' },

@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { until, within } from '../client/waiting.ts';
 import { adminCertificate, readAuthority } from '../peer/authority.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
@@ -149,7 +149,7 @@ async function run(session: Session): Promise<void> {
   if (flags.hello === true) await hello(join(dir, 'kubeconfig'), progress);
   const dashboard = await serveDashboard({ dir })
     .then(({ link }) => link(), ({ message }: Error) => `not started: ${message}; try \`${shoal} dashboard\``);
-  console.log(`\n${pc.bold('Dashboard:')} ${dashboard}`);
+  console.log(`\n${styleText('bold', 'Dashboard:')} ${dashboard}`);
   printNext(session);
 }
 
@@ -308,7 +308,7 @@ function printNext(session: Session): void {
   const { flags: { dir }, peers } = session;
   const [victim, others] = peers > 1 ? ['peer-2', 'the others carry'] : ['peer-1', 'its pods go'];
   console.log([
-    '', pc.bold('Try next'), `  export KUBECONFIG=${dir}/kubeconfig`,
+    '', styleText('bold', 'Try next'), `  export KUBECONFIG=${dir}/kubeconfig`,
     '  kubectl get nodes,pods -o wide', `  kubectl --context ${victim} get pods -w`,
     `  ${shoal} status`,
     `  kill -9 $(cat ${dir}/${victim}/pid)     # ${others} on`,

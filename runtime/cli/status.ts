@@ -1,6 +1,6 @@
 // `shoal status`: who is in the cluster, who leads, how far each has got, and what it can still lose.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import { incidentsOf } from '../../cluster/protocol/incidents.ts';
 import { sitesHeadline } from '../../cluster/protocol/sites.ts';
@@ -26,7 +26,7 @@ export async function status(flags: ClientFlags & { readonly output: 'text' | 'j
   const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
   computer().console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
   if (flags.output === 'text') {
-    for (const warning of [...await certificateWarnings(flags), ...await outdatedContexts(flags, found)]) computer().console.log(pc.yellow(warning));
+    for (const warning of [...await certificateWarnings(flags), ...await outdatedContexts(flags, found)]) computer().console.log(styleText('yellow', warning));
   }
 }
 
@@ -61,12 +61,12 @@ function page(found: PeerStatus): string {
 }
 
 const problemLine = ({ message, heldUntil }: PeerStatus['problems'][number]): string =>
-  heldUntil === undefined ? pc.yellow(`- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`;
+  heldUntil === undefined ? styleText('yellow', `- ${message}`) : `- ${message} (No alarm before ${heldUntil}.)`;
 
 function siteLines({ domains = [], quorum, name }: PeerStatus): string[] {
   const headline = sitesHeadline(domains);
   if (headline === null) return [];
-  return [pc.red(quorum ? `${headline}.` : `${headline}, as far as ${name} can tell without a quorum.`), ''];
+  return [styleText('red', quorum ? `${headline}.` : `${headline}, as far as ${name} can tell without a quorum.`), ''];
 }
 
 function versions(members: PeerStatus['members']): string {
@@ -79,15 +79,15 @@ function versions(members: PeerStatus['members']): string {
 function verdict(found: PeerStatus): string {
   if (!found.quorum) {
     // Members that only a clock keeps away are not lost, and a recovery would split the cluster.
-    if (found.problems?.some(({ reason }) => reason === 'ClockMismatch')) return pc.red('No quorum: writes are refused.');
-    return pc.red('No quorum: writes are refused until enough voters are back.\n')
+    if (found.problems?.some(({ reason }) => reason === 'ClockMismatch')) return styleText('red', 'No quorum: writes are refused.');
+    return styleText('red', 'No quorum: writes are refused until enough voters are back.\n')
       + 'If their addresses have changed, run `shoal add` with all machines, or restart each peer with `--peer HOST:PORT`. '
       + 'If they are lost for good, run `shoal recover`.';
   }
   const { survives, survival } = found;
-  if (found.members.length === 1) return pc.yellow('The cluster has one member, so it is down whenever that machine is.');
-  if (survives === 0) return pc.yellow('The loss of one more voter would stop writes.');
+  if (found.members.length === 1) return styleText('yellow', 'The cluster has one member, so it is down whenever that machine is.');
+  if (survives === 0) return styleText('yellow', 'The loss of one more voter would stop writes.');
   const caveat = survivalCaveat(survival), more = survives > 1 ? ` Its quorum lasts through ${survives}.` : '';
-  const text = caveat === null ? pc.green(`The cluster survives 1 more failure at once.${more}`) : pc.yellow(caveat);
+  const text = caveat === null ? styleText('green', `The cluster survives 1 more failure at once.${more}`) : styleText('yellow', caveat);
   return [text, ...exceptionLines(survival, found.problems), ...roomLines(survival)].join('\n');
 }

@@ -1,6 +1,6 @@
 // Progress of long steps: one line that is rewritten on a terminal, plain lines without one.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { computer } from './computer.ts';
 
 export interface Progress {
@@ -17,16 +17,16 @@ export function createProgress(out: NodeJS.WriteStream = computer().process.stdo
   let last = '';
   return {
     step(text) {
-      if (live) out.write(`\r\u001b[K${pc.cyan('…')} ${text}`);
+      if (live) out.write(`\r\u001b[K${styleText('cyan', '…')} ${text}`);
       else if (text !== last) out.write(`${text}\n`);
       last = text;
     },
     done(text) {
-      out.write(live ? `\r\u001b[K${pc.green('✓')} ${text}\n` : `${text}\n`);
+      out.write(live ? `\r\u001b[K${styleText('green', '✓')} ${text}\n` : `${text}\n`);
       last = '';
     },
     note(text) {
-      const under = live && last !== '' ? `${pc.cyan('…')} ${last}` : '';
+      const under = live && last !== '' ? `${styleText('cyan', '…')} ${last}` : '';
       out.write(live ? `\r\u001b[K${text}\n${under}` : `${text}\n`);
     },
   };

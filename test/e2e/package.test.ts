@@ -178,7 +178,7 @@ online('an old Node gets one sentence', () => {
   writeFileSync(join(dir, 'node'), '#!/bin/sh\necho v18.19.0\n', { mode: 0o755 });
   const { status, stderr } = spawnSync(installed, ['status'], { env: { PATH: dir + delimiter + env.PATH } });
   assert.is(status, 1);
-  assert.is(String(stderr), 'shoal: needs Node 26 or newer, but found v18.19.0; get it from https://nodejs.org\n');
+  assert.is(String(stderr), 'shoal: needs Node 26.10 or newer, but found v18.19.0; get it from https://nodejs.org\n');
 });
 
 online('bash completes commands, flags and their values', async () => {

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../cluster/random.ts';
@@ -58,9 +58,13 @@ test('the Standard Workload Format is read, with a count of each skipped or fill
 
 test('a compressed log, or one saved on Windows, gives the same jobs', () => {
   const inParts = Buffer.concat([gzipSync(swf.slice(0, 90)), gzipSync(swf.slice(90))]);
-  for (const log of [inParts, Buffer.from(`\ufeff${swf.replaceAll('\n', '\r\n')}`, 'utf16le')])
+  const skippable = Buffer.from('502a4d1800000000', 'hex');
+  const frames = Buffer.concat([skippable, zstdCompressSync(swf.slice(0, 90)), zstdCompressSync(swf.slice(90))]);
+  for (const log of [inParts, frames, Buffer.from(`\ufeff${swf.replaceAll('\n', '\r\n')}`, 'utf16le')])
     assert.equal(jobsOf(read('swf', log)), jobsOf(read('swf', swf)));
   assert.throws(() => read('swf', gzipSync(swf).subarray(0, 50)), /it is damaged/);
+  assert.throws(() => read('swf', frames.subarray(0, -5)), /it is damaged/);
+  assert.throws(() => read('swf', Buffer.from(`; Zürich\n${swf}`, 'latin1')), /not in UTF-8.*Windows-1252/);
 });
 
 test("sacct's steps, arrays, requeued and running jobs are read in each of its layouts", () => {

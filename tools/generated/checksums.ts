@@ -1,5 +1,5 @@
 // The generated files that are checked in, and what they are made from. Each generator records their checksums, so a
-// test notices a change on one side without the compiler, the tzdata or the Go sources that the generator needs.
+// test notices a change on one side without the compiler or the Go sources that the generator needs.
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -13,7 +13,6 @@ export const generators: Readonly<Record<string, readonly string[]>> = {
     'runtime/storage/replicated/{syncer.c,syncer.ts}',
   ],
   supervisor: ['sim/programs/supervisor/**/*.{c,cpp,h,ld,sh,ts}'],
-  timezones: ['tools/timezones/*.ts', 'cluster/timezones/data.json'],
   kinds: ['tools/kinds/*.ts', 'cluster/api/kinds/*.json'],
 };
 

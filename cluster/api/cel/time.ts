@@ -5,7 +5,7 @@
 // common/types (ranges, texts), Go's time.ParseDuration and RFC 3339.
 // What always holds: a Timestamp lies in the years 1 to 9999, a Duration in 64 bits of nanoseconds.
 
-import { timeZoneNamed } from '../../timezones/zones.ts';
+import { timeZoneNamed } from '../../objects/values/time-zones.ts';
 import { global, method } from './functions.ts';
 import type { Overload } from './functions.ts';
 import { compareNumbers, Duration, Fault, isInt, Timestamp } from './values.ts';

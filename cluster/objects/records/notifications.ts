@@ -29,7 +29,7 @@ export interface NotifySettings extends Readonly<Record<Receiver | 'name', strin
 
 export const notifySettingsIn = memoize((secret: KubeObject): NotifySettings => {
   const read = (key: string): string =>
-    new TextDecoder().decode(Uint8Array.from(atob(textAt(secret, `data.${key}`)), (c) => c.charCodeAt(0))).trim();
+    new TextDecoder().decode(Uint8Array.fromBase64(textAt(secret, `data.${key}`))).trim();
   const webhook = read('webhook');
   const name = read('name').slice(0, notificationLimits.nameCharsMax);
   return {

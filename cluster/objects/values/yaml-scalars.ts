@@ -46,7 +46,7 @@ function magnitudeOf(digits: string): number {
 
 function binaryValue(base64: string): string | undefined {
   try {
-    return new TextDecoder().decode(Uint8Array.from(atob(base64), (character) => character.charCodeAt(0)));
+    return new TextDecoder().decode(Uint8Array.fromBase64(base64));
   } catch {
     return undefined;
   }

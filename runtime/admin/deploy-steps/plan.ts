@@ -1,6 +1,6 @@
 // What `shoal deploy` says before it acts: the new volumes, the plan, and the steps that need consent.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { twoCopiesText } from '../../../cluster/objects/records/nodes/witness.ts';
 import type { Pair } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -52,8 +52,8 @@ export function printPlan(
 ): void {
   print(`Plan for ${project}${project === namespace ? '' : `, in the namespace ${namespace}`}:`);
   for (const { workload, action, details } of steps)
-    print([`  ${pc.bold(workload)} ${action}`, ...details].join('\n      '));
-  if (risks.length > 0) print(pc.yellow(['This needs your consent:', ...risks].join('\n  ')));
+    print([`  ${styleText('bold', workload)} ${action}`, ...details].join('\n      '));
+  if (risks.length > 0) print(styleText('yellow', ['This needs your consent:', ...risks].join('\n  ')));
 }
 
 export const withoutKnownDetails = (step: Step): Step => ({

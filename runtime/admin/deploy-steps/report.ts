@@ -1,7 +1,6 @@
 // What `shoal deploy` says at the end: the addresses, or why a service failed.
 
-import { stripVTControlCharacters } from 'node:util';
-import pc from 'picocolors';
+import { stripVTControlCharacters, styleText } from 'node:util';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
@@ -26,7 +25,7 @@ const addressWaitMs = 20_000;
 /** Enough for a certificate and the next visit. */
 const domainWaitMs = 45_000;
 
-export const warn = (text: string): void => computer().console.error(pc.yellow(`warning: ${text}`));
+export const warn = (text: string): void => computer().console.error(styleText('yellow', `warning: ${text}`));
 
 export async function failureText(
   flags: ClientFlags,

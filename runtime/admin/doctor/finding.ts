@@ -1,6 +1,6 @@
 // The result of one check of `shoal doctor`.
 
-import colors from 'picocolors';
+import { styleText } from 'node:util';
 
 export interface Finding {
   readonly check: string;
@@ -27,10 +27,10 @@ export function findingsOf(check: string): Findings {
 export const hasFailures = (findings: readonly Finding[]): boolean => findings.some(({ status }) => status === 'fail');
 
 export function formatFindings(findings: readonly Finding[]): string {
-  const paint = { ok: colors.green, warn: colors.yellow, fail: colors.red };
+  const colors = { ok: 'green', warn: 'yellow', fail: 'red' } as const;
   return findings
     .flatMap(({ check, status, message, fix }) => [
-      `${paint[status](status.padEnd(6))}${check.padEnd(10)}${message}`,
+      `${styleText(colors[status], status.padEnd(6))}${check.padEnd(10)}${message}`,
       ...(fix === undefined ? [] : [`${' '.repeat(16)}fix: ${fix}`]),
     ])
     .join('\n');

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { isReplaced } from '../../../cluster/objects/records/applications/outages.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
@@ -42,7 +42,7 @@ interface Cursor {
 const pollMs = 1000;
 /** A container's first line can be a little older than the start that its engine reports. */
 const startSlackMs = 5000;
-const colors = [pc.cyan, pc.yellow, pc.green, pc.magenta, pc.blue];
+const colors = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
 export async function logs(names: readonly string[], flags: LogsFlags): Promise<void> {
   const project = await findProject(flags),
@@ -64,8 +64,9 @@ export async function logs(names: readonly string[], flags: LogsFlags): Promise<
       replicas = replicaNumbers(service, own);
     const all = own.map((source): Cursor => {
       const replica = replicas.get(source.pod) ?? 1;
-      const paint = (flags.color && colors[(services.indexOf(service) + replica - 1) % colors.length]) || String;
-      const prefix = flags.logPrefix ? paint(`${`${service.name}-${replica}`.padEnd(width)}  | `) : '';
+      const color = flags.color ? colors[(services.indexOf(service) + replica - 1) % colors.length] : undefined;
+      const label = `${`${service.name}-${replica}`.padEnd(width)}  | `;
+      const prefix = flags.logPrefix ? styleText(color ?? [], label) : '';
       const cursor = cursors.get(source.id) ?? { source, replica, prefix, phase: 'idle', lastTime: '' };
       cursors.set(source.id, Object.assign(cursor, { source }));
       return cursor;

@@ -43,7 +43,7 @@ export function applyConfig(command: Command, { entries }: Config): void {
 
 export function parseConfig(text: string, path: string, options: readonly Option[]): Config {
   const lineCounter = new LineCounter();
-  const source = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
+  const source = text.replace(/\r\n?/g, '\n');
   function errorAt(offset: number, message: string): Error {
     const { line } = lineCounter.linePos(offset);
     const hint = source.split('\n')[line - 1]?.includes('\u00A0') ? ' (this line has a no-break space; retype it)' : '';

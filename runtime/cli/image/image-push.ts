@@ -1,6 +1,6 @@
 // `shoal image push`: decides what to push under which names, checks that a node can run it, and shows the progress.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { runtimeOf } from '../../../actors/agents/pod/runtime-fit.ts';
 import { fullName, parseImageName, shortName } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageName } from '../../../cluster/objects/records/images/image-name.ts';
@@ -35,7 +35,7 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
   const endpoint = endpointOf(flags),
     progress = createProgress(),
     tick = throttled(progress);
-  const warn = (text: string): void => progress.note(pc.yellow(`warning: ${text}`));
+  const warn = (text: string): void => progress.note(styleText('yellow', `warning: ${text}`));
   for (const argument of sources) {
     const { source, name } = await open(argument, renamed, (bytes) => tick(`reading ${argument}: ${megabytes(bytes)}`));
     try {
@@ -98,7 +98,7 @@ export async function pushUntagged(
   async function pushOne(image: string, archived: Source['images']): Promise<string> {
     const builds = archived.flatMap((each) => each.builds).filter(({ platform }) => platform.startsWith('linux/'));
     if (builds.length === 0) throw new Error(`${image} is not a Linux image`);
-    checkNodes(image, builds, nodes, (text) => progress.note(pc.yellow(`warning: ${text}`)));
+    checkNodes(image, builds, nodes, (text) => progress.note(styleText('yellow', `warning: ${text}`)));
     const { digest } = await pushImage(endpointOf(flags), {
       names: [{ ...imageName(image), tag: null }],
       namespace: await imageScope(flags, 'create', imageName(image).repository, namespace),

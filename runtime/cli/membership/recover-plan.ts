@@ -1,6 +1,6 @@
 // What `shoal recover` says before it acts: what goes on, what may be lost, and what becomes of each volume.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import type { PeerStatus } from '../../../actors/peer/status.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { RecoveryFacts } from '../../../cluster/state/recovery.ts';
@@ -38,7 +38,7 @@ export function logLines(survivors: readonly Survivor[], chosen: Survivor, facts
   }
   const best = longestLog(survivors).status.name;
   if (best !== name)
-    lines.push(pc.red(`The log of ${best} is longer. Recovering through ${name} loses the extra entries.`));
+    lines.push(styleText('red', `The log of ${best} is longer. Recovering through ${name} loses the extra entries.`));
   return lines;
 }
 
@@ -60,7 +60,8 @@ export function ageLine(facts: RecoveryFacts | null): string {
 
 export const refusalLines = (refusing: readonly string[]): string[] =>
   refusing.map((name) =>
-    pc.red(
+    styleText(
+      'red',
       `The address of ${name} refuses connections, so that machine seems to be on, and its pods may still run. Start its peer, or switch it off.`,
     ),
   );

@@ -2,7 +2,7 @@
 // before the owner has confirmed that the lost machines are off. It keeps no record of its own: a run that finds the
 // cluster recovered goes on with the volumes that still wait.
 
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { recoverPath } from '../../../cluster/state/recovery.ts';
 import type { RecoveryFacts } from '../../../cluster/state/recovery.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
@@ -105,7 +105,7 @@ async function takeOver({ api, status: before }: Survivor, survivors: readonly S
   if (leading === null)
     throw new Error(`no leader was elected within ${leadsWithinMs / 1_000} s; see the log of ${before.name}, and run this command again`);
   const { name } = leading.members.find(({ leader }) => leader) ?? before;
-  print(pc.green(`${name} leads in term ${leading.term}; the others follow.`));
+  print(styleText('green', `${name} leads in term ${leading.term}; the others follow.`));
   return leading.epoch;
 }
 

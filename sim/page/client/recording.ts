@@ -14,9 +14,7 @@ export const clockText = (us: number): string => timeText(us - originUs);
 async function readRecording(element: HTMLElement): Promise<Recording> {
   const text = element.textContent ?? '';
   if (element.getAttribute('type') === 'application/json') return JSON.parse(text) as Recording;
-  const binary = atob(text);
-  const bytes = new Uint8Array(binary.length);
-  for (let index = 0; index < bytes.length; index += 1) bytes[index] = binary.charCodeAt(index);
+  const bytes = Uint8Array.fromBase64(text);
   const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'));
   return (await new Response(unpacked).json()) as Recording;
 }

@@ -1,13 +1,15 @@
 // Unpacks a trace that is compressed. Its first bytes tell the format, whatever the file is called.
 
 import { spawnSync } from 'node:child_process';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { scenarioLimits } from '../limits.ts';
 
 const { traceBytesMax } = scenarioLimits;
 
-/** Node has no bzip2 or xz, and its zstd stops silently after the first frame of a file. */
-const programs = { bzip2: /^425a683[1-9]3141/, xz: /^fd377a585a00/, zstd: /^(28b52ffd|5.2a4d18)/ };
+/** Node has no bzip2 or xz. */
+const programs = { bzip2: /^425a683[1-9]3141/, xz: /^fd377a585a00/ };
+/** A frame, or the skippable one with which pzstd begins. */
+const zstdMagic = /^(28b52ffd|5.2a4d18)/;
 
 /** Returns other bytes as they are. Throws an `Error` with the cause. */
 export function decompress(bytes: Buffer): Buffer {
@@ -23,6 +25,7 @@ function unpack(bytes: Buffer): Buffer {
   const [program] = Object.entries(programs).find(([, pattern]) => pattern.test(magic)) ?? [];
   try {
     if (magic.startsWith('1f8b')) return gunzipSync(bytes, { maxOutputLength: traceBytesMax });
+    if (zstdMagic.test(magic)) return zstdDecompressSync(bytes, { maxOutputLength: traceBytesMax });
     if (program === undefined) return bytes;
     const { error, status, stdout, stderr } = spawnSync(program, ['-dc'], { input: bytes, maxBuffer: traceBytesMax });
     if (error !== undefined || status !== 0) throw error ?? new Error(stderr.toString().trim().split('\n')[0]);

@@ -117,6 +117,9 @@ export function parseRows<T>(
 
 const lenient = { relax_column_count: true, relax_quotes: true, skip_records_with_empty_values: true };
 
+const encodingAdvice =
+  'it is not in UTF-8, or in UTF-16 with a byte order mark; save it as "CSV UTF-8", ' +
+  'or convert it, as from Windows-1252 with `iconv -f CP1252 -t UTF-8`';
 const dataAdvice = 'pass the folder that holds the traces with --data';
 
 /** `hash` is that of the file as it is stored. */
@@ -126,7 +129,8 @@ export function readText(file: string, ifMissing = dataAdvice): { text: string; 
     if (statSync(file).size > traceBytesMax) throw new Error(`it is larger than ${traceBytesMax / 2 ** 20} MiB`);
     const stored = readFileSync(file);
     const bytes = decompress(stored);
-    const text = decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes);
+    const text = decodeText(bytes);
+    if (text === null) throw new Error(encodingAdvice);
     return { text: text.replaceAll(/\r\n?/g, '\n'), hash: sha256(stored) };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;

@@ -9,8 +9,7 @@ import {
 } from '../../../actors/leader/controllers/cronjob/local-times.ts';
 import { parseCrontab, parseSchedule } from '../../../cluster/api/resources/shared/cron.ts';
 import { createRandom } from '../../../cluster/random.ts';
-import data from '../../../cluster/timezones/data.json' with { type: 'json' };
-import { timeZoneNamed } from '../../../cluster/timezones/zones.ts';
+import { timeZoneNamed } from '../../../cluster/objects/values/time-zones.ts';
 
 const names = [
   'Europe/Berlin',
@@ -45,13 +44,14 @@ test('past offsets agree with ICU on both sides of each change', () => {
 });
 
 test('every zone covers the years 1 to 9999, and other names are unknown', () => {
-  for (const name of Object.keys(data.zones)) {
+  for (const name of [...Intl.supportedValuesOf('timeZone'), ...names, 'Asia/Kolkata', 'Europe/Kyiv', 'CET']) {
     for (const ms of ['0001-01-01', '2026-07-01', '9999-12-31'].map(Date.parse)) {
       const { fromMs, untilMs, offsetMs } = timeZoneNamed(name)(ms);
       assert.ok(fromMs <= ms && ms < untilMs && Math.abs(offsetMs) < dayMs, name);
     }
   }
-  for (const name of ['', 'europe/berlin', 'Europe', 'constructor', '__proto__']) assert.is(timeZoneNamed(name), null);
+  for (const name of ['', 'europe/berlin', 'Europe', 'Europe/BERLIN', '+02:00', '2026-01-01T00:00Z', 'constructor'])
+    assert.is(timeZoneNamed(name), null);
 });
 
 for (const [what, name, schedule, from, expected] of [

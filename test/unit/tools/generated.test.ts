@@ -1,5 +1,5 @@
 // Generated data and the embedded programs match their sources. Checksums show that anywhere. Where this machine has
-// the very compilers or tzdata that made them, they are also made again and compared.
+// the very compilers that made them, they are also made again and compared.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -56,23 +56,6 @@ withCompilers('the embedded programs are what their C sources compile to', () =>
     ]) {
       assert.ok(read(join(dir, file)) === read(file), `${file} differs from its source; run \`npm run programs\``);
     }
-  }),
-);
-
-const zonesFile = 'cluster/timezones/data.json';
-const zoneinfo = process.env['TZDIR'] ?? '/usr/share/zoneinfo';
-const zoneIndex = join(zoneinfo, 'tzdata.zi');
-const { version } = JSON.parse(read(zonesFile));
-// Other systems compile the same release with other options, and leave out other zones.
-const isDebian = existsSync('/etc/debian_version') && read('/etc/debian_version').startsWith('12.');
-const withTzdata = testIf(
-  existsSync(zoneIndex) && read(zoneIndex).startsWith(`# version ${version}\n`) && isDebian,
-  `the time zones come from Debian 12's tzdata ${version}, so only their checksums are compared`,
-);
-withTzdata('the time zones are those of tzdata', () =>
-  inScratch((dir) => {
-    execFileSync(process.execPath, ['tools/timezones/main.ts', zoneinfo, join(dir, 'data.json')]);
-    assert.ok(read(join(dir, 'data.json')) === read(zonesFile), `${zonesFile} differs; run \`npm run timezones\``);
   }),
 );
 

@@ -4,7 +4,7 @@
 
 import type { Schedule } from '../../../../cluster/api/resources/shared/cron.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
-import type { TimeZone } from '../../../../cluster/timezones/rule.ts';
+import type { TimeZone } from '../../../../cluster/objects/values/time-zones.ts';
 import { timeAfter, timeUpTo } from './times.ts';
 
 /** Enough for the eight years that can pass between leap days, with four clock changes in each. */

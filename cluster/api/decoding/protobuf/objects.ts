@@ -103,11 +103,7 @@ function putScalar(to: Message, number: number, scalar: Scalar, value: unknown):
     case 'double':
       return putDouble(to, number, Number(value));
     case 'bytes':
-      return putBytes(
-        to,
-        number,
-        Uint8Array.from(atob(String(value)), (char) => char.charCodeAt(0)),
-      );
+      return putBytes(to, number, Uint8Array.fromBase64(String(value)));
     case 'quantity':
       return enclose(to, number, () => putText(to, 1, String(value)));
     case 'int-or-string':

@@ -192,7 +192,7 @@ function readScalar(wire: WireField, scalar: Scalar): Json {
     case 'string': return textOf(bytes);
     case 'bool': return varint !== 0;
     case 'int32': case 'int64': return wholeNumber(varint);
-    case 'bytes': return base64Of(bytes);
+    case 'bytes': return bytes.toBase64();
     case 'quantity': return textOf(bytesOf(bytes, 1)) || '0';
     case 'int-or-string':
       return varintOf(bytes, 1) === 0 ? wholeNumber(varintOf(bytes, 2)) : textOf(bytesOf(bytes, 3));
@@ -238,10 +238,4 @@ function timeOf(bytes: Uint8Array, micro: boolean): Json {
   if (!micro) return whole;
   const micros = Math.max(0, Math.trunc(nanos / 1000)) % 1_000_000;
   return whole.replace('Z', `.${String(micros).padStart(6, '0')}Z`);
-}
-
-function base64Of(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return btoa(text);
 }

@@ -2,9 +2,8 @@
 // text that is none; and the time zones that they may be meant in.
 // Source: crontab(5) and the parser that Kubernetes uses (its messages are kept, for people search for them).
 
-import { fixedZone } from '../../../timezones/rule.ts';
-import type { TimeZone } from '../../../timezones/rule.ts';
-import { timeZoneNamed } from '../../../timezones/zones.ts';
+import { fixedZone, timeZoneNamed } from '../../../objects/values/time-zones.ts';
+import type { TimeZone } from '../../../objects/values/time-zones.ts';
 
 const names: Readonly<Record<string, string>> = {
   '@yearly': '0 0 1 1 *', '@annually': '0 0 1 1 *', '@monthly': '0 0 1 * *', '@weekly': '0 0 * * 0',

@@ -1,6 +1,5 @@
 // Volumes of CSI drivers: inline ones, which live as long as their pod, and PersistentVolumes.
 
-import { base64urlnopad } from '@scure/base';
 import { csiDriverKey, inlineHandle } from '../../../objects/kinds/csi.ts';
 import type { CsiDriver, CsiVolume } from '../../../objects/kinds/csi.ts';
 import { accountName } from '../../../objects/kinds/service-account.ts';
@@ -129,9 +128,8 @@ function tokensFor(
     const token = context.token({ path: '', audience, ...(expirationSeconds !== undefined && { expirationSeconds }) });
     if (token === null) continue;
     if (typeof token !== 'string') return token;
-    const { exp } = JSON.parse(new TextDecoder().decode(base64urlnopad.decode(token.split('.')[1] ?? ''))) as {
-      exp: number;
-    };
+    const claims = Uint8Array.fromBase64(token.split('.')[1] ?? '', { alphabet: 'base64url' });
+    const { exp } = JSON.parse(new TextDecoder().decode(claims)) as { exp: number };
     entries.push([audience, { token, expirationTimestamp: rfc3339(exp * 1000) }]);
   }
   return entries.length === 0 ? '' : JSON.stringify(Object.fromEntries(entries));

@@ -67,8 +67,4 @@ export async function completeSignIn(): Promise<void> {
 
 const redirectUri = (): string => new URL('.', location.href).href;
 const randomText = (): string => base64url(crypto.getRandomValues(new Uint8Array(32)));
-const base64url = (bytes: Uint8Array): string =>
-  btoa(String.fromCharCode(...bytes))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_')
-    .replaceAll('=', '');
+const base64url = (bytes: Uint8Array): string => bytes.toBase64({ alphabet: 'base64url', omitPadding: true });

@@ -6,7 +6,6 @@ import type { Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { createGunzip, createZstdCompress, createZstdDecompress } from 'node:zlib';
 import type { ImageBlob } from '../../../../cluster/objects/records/images/stored-images.ts';
-import { cutAtFrames, startsZstd } from './zstd-frames.ts';
 
 export type Chunks = AsyncIterable<Buffer>;
 
@@ -39,9 +38,9 @@ export async function* verified(chunks: Chunks, { digest, size }: ImageBlob): As
 }
 
 /** An error on either side ends both, and reaches whoever reads the result, even if they begin later. */
-const through = (chunks: Chunks, transform: Transform, objectMode = false): Chunks =>
+const through = (chunks: Chunks, transform: Transform): Chunks =>
   pipeline(
-    Readable.from(chunks, { objectMode }),
+    Readable.from(chunks, { objectMode: false }),
     transform.on('error', () => undefined),
     () => undefined,
   );
@@ -50,19 +49,21 @@ export const compressed = (chunks: Chunks): Chunks => through(chunks, createZstd
 
 export type Compression = 'gzip' | 'zstd' | 'none';
 
-/** For the store's own blobs, which are one zstd frame each. */
+/** For the store's own blobs, which are always zstd. */
 export const expanded = (chunks: Chunks): Chunks => through(chunks, createZstdDecompress({ chunkSize }));
 
 export function decompressed(chunks: Chunks, compression: Compression): Chunks {
   if (compression === 'none') return chunks;
   if (compression === 'gzip') return through(chunks, createGunzip({ chunkSize }));
-  // As objects, the chunks are not joined again.
-  return through(cutAtFrames(chunks), createZstdDecompress({ chunkSize }), true);
+  return expanded(chunks);
 }
 
 /** Judged by the first four bytes. */
 export function compressionOf(head: Buffer): Compression {
-  return head.toString('hex', 0, 3) === '1f8b08' ? 'gzip' : startsZstd(head) ? 'zstd' : 'none';
+  const magic = head.toString('hex', 0, 4);
+  if (magic.startsWith('1f8b08')) return 'gzip';
+  // pzstd begins with a skippable frame.
+  return /^(28b52ffd|5.2a4d18)$/.test(magic) ? 'zstd' : 'none';
 }
 
 /**

@@ -148,6 +148,29 @@ test('a key is the same however its text was saved', async () => {
   assert.match(await refusal(read('x'.repeat(5_000))), 'too large');
 });
 
+test('a key file gives the same secret as in earlier releases, whatever its bytes', async () => {
+  const path = join(dir, 'pinned.key');
+  const hex = (text, encoding = 'utf8') => Buffer.from(text, encoding).toString('hex');
+  const key = '0123456789abcdef';
+  const asItIs = (file) => [file, file];
+  for (const [file, secret] of [
+    [`fffe${hex(`${key}😀\r\n`, 'utf16le')}`, `${hex(key)}f09f9880`],
+    [`efbbbfefbbbf${hex(key)}0a`, hex(key)],
+    // The replacement character is text like any other.
+    [`${hex(key)}efbfbd0a`, `${hex(key)}efbfbd`],
+    // Without a byte order mark, UTF-16 is read as UTF-8.
+    [hex(key, 'utf16le'), hex(key, 'utf16le')],
+    // Latin-1, UTF-16 with an odd length or half a surrogate pair, and bad UTF-8 after its mark are no text.
+    asItIs(`${hex(key)}e90a`),
+    asItIs(`fffe${hex(key, 'utf16le')}0a`),
+    asItIs(`fffe${hex(key, 'utf16le')}00d8`),
+    asItIs(`efbbbf${hex(key)}ff`),
+  ]) {
+    writeFileSync(path, Buffer.from(file, 'hex'));
+    assert.is((await readKeyFile(path)).toString('hex'), secret, file);
+  }
+});
+
 test('the schedule survives a restart, and prunes only its own files, after a success', async () => {
   const at = (hour) => Date.UTC(2027, 0, 1, hour),
     file = (hour) => `a-20270101T0${hour}0000Z.backup`;
