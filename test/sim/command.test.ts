@@ -152,9 +152,10 @@ test('a swarm that must reach every mark fails by those that it does not', () =>
 });
 
 test('the commands of docs/internals/simulation.md do what the page says', () => {
-  const commands = readFileSync('docs/internals/simulation.md', 'utf8').match(/(?<=^ {4}npm run sim -- ).*/gm) ?? [];
+  const [, tutorial] = readFileSync('docs/internals/simulation.md', 'utf8').split('## From a failing seed to a fix');
+  const commands = tutorial.match(/(?<=^ {4}npm run sim -- ).*/gm) ?? [];
   const results = commands.map((command) => sim(command.replaceAll(' failures', ` ${join(folder, 'tutorial')}`)));
-  assert.equal(results.map(({ status }) => status), [1, 1, 0, 0]);
+  assert.equal(results.map(({ status }) => status), [1, 1, 0, 1]);
   for (const { out } of results) assert.match(out, 'committed-is-durable');
   assert.match(results[1].out, 'the same trace as recorded');
   assert.match(results[2].out, 'to 0 faults, 0 users');

@@ -1,7 +1,7 @@
 // Lets tests compare two views of the scheduler.
 
 import type { ClusterView } from '../../../../../actors/leader/scheduler/view.ts';
-import { canonicalText, sameContent } from '../../../../../cluster/canonical.ts';
+import { canonicalText } from '../../../../../cluster/canonical.ts';
 
 /** Everything that the view counts, as one text, for comparing views. */
 export function viewText(view: ClusterView): string {
