@@ -12,7 +12,12 @@ export interface Gate {
 }
 
 /** In alphabetical order. */
-export const features = {} as const satisfies Record<string, Gate>;
+export const features = {
+  'single-writers': {
+    level: 12,
+    help: 'A single replica [takes turns](../guides/storage.md#updating-a-deployment) on a local claim too, and overlaps its predecessor only if both allow two writers.',
+  },
+} as const satisfies Record<string, Gate>;
 
 export type Feature = keyof typeof features;
 

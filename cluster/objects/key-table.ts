@@ -125,7 +125,7 @@ export const keyTable = {
   },
   'concurrent-writers': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
-    help: "A Deployment's old and new pod may [write to their claims at the same time](deploying.md#volumes-with-two-writers).",
+    help: "A Deployment's old and new pod may [write to their claims at the same time](deploying.md#volumes-with-two-writers), if both have it.",
   },
   'confined': {
     is: 'label', on: ['Namespace'], setBy: 'administrator', value: text, restore: 'keep', needs: null,

@@ -31,7 +31,6 @@ import { oneDefault, ranked } from './priority.ts';
 import { checkProtection } from './protection.ts';
 import { noteRescheduling } from './rescheduling.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
-import { warnOfSharedClaims } from './shared-claims.ts';
 import { withServiceAccount } from './serviceaccount.ts';
 import { warnOfSingleNodeClaim } from './single-node-claims.ts';
 import { keepOwnAddress } from './node-address.ts';
@@ -75,7 +74,6 @@ const builtIn: readonly Plugin[] = [
   { name: 'ClosedNamespaces', mutate: closeNewProject, validate: checkClosedNamespace },
   { name: 'EnforcedSizes', validate: checkVolumeSizes },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
-  { name: 'SharedClaims', validate: warnOfSharedClaims },
   { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },
   { name: 'Bandwidth', validate: warnOfBandwidth },
   { name: 'NodeAddress', mutate: keepOwnAddress },
@@ -91,7 +89,10 @@ const policies: readonly Plugin[] = [
 ];
 
 /** A write as the plug-ins would have it. */
-export interface Admitted { readonly write: Admission; readonly object: KubeObject }
+export interface Admitted {
+  readonly write: Admission;
+  readonly object: KubeObject;
+}
 
 type Written = Admission & { readonly object: KubeObject };
 
@@ -99,7 +100,8 @@ type Written = Admission & { readonly object: KubeObject };
 export function mutate(write: Written, plugins: readonly Plugin[] = builtIn): Admitted | Problem {
   const first = round(write, plugins);
   if (isProblem(first)) return first;
-  const judged = round(first, policies), hooks = newRounds();
+  const judged = round(first, policies),
+    hooks = newRounds();
   if (isProblem(judged)) return judged;
   const last = hooked(judged, first.object, hooks, plugins);
   if (isProblem(last)) return last;
@@ -132,8 +134,9 @@ function round(write: Written, plugins: readonly Plugin[]): Written | Problem {
 function classed(object: KubeObject): KubeObject {
   if (object.kind !== 'Pod' || object.apiVersion !== 'v1') return object;
   const pod = object as Pod;
-  return pod.status?.qosClass === undefined ? pod
-    : { ...pod, status: { ...pod.status, qosClass: qosClass(pod.spec) } } as KubeObject;
+  return pod.status?.qosClass === undefined
+    ? pod
+    : ({ ...pod, status: { ...pod.status, qosClass: qosClass(pod.spec) } } as KubeObject);
 }
 
 /** Why the write is refused; null: it is not. */

@@ -1,15 +1,16 @@
 // Which pods must take turns on a claim: any two on a ReadWriteOncePod claim, and the successive pods of a
-// single-replica Deployment on a replicated claim that both write to, unless its template allows two writers.
+// single-replica Deployment on a built-in ReadWriteOnce claim that both write to, unless both allow two writers.
 
 import { objectKey } from '../../ids.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
 import { containersOf } from '../../objects/kinds/pod-containers.ts';
 import { isActive } from '../../objects/kinds/pod-state.ts';
-import { claimKey, claimNamesOf, isClaimBound } from '../../objects/kinds/storage.ts';
-import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
+import { isReplicatedVolume } from '../../objects/kinds/replicated-class.ts';
+import { claimKey, claimNamesOf, localVolumeOf, volumeKey } from '../../objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
 import type { Deployment, Pod, PodTemplateSpec, ReplicaSet } from '../../objects/types.ts';
+import { supports } from '../level.ts';
 import { get } from '../query.ts';
-import { isReplicatedClaim } from './replicated-volumes.ts';
 import type { State } from '../state.ts';
 
 /** Set on a pod when it is created, because a worker can't see its Deployment. */
@@ -26,7 +27,7 @@ export const exclusiveClaimsOf = (state: State, pod: Pod): readonly PersistentVo
     .filter(
       (claim) =>
         isForOnePod(claim) ||
-        (isSingleReplica(pod) && writtenClaimsOf(pod).includes(claim.metadata.name) && isReplicatedClaim(state, claim)),
+        (isSingleReplica(pod) && writtenClaimsOf(pod).includes(claim.metadata.name) && isForOneWriter(state, claim)),
     );
 
 /** Whether `pod` must not start on one of its exclusive claims while `other` runs. */
@@ -34,7 +35,11 @@ export function mustWaitFor(pod: Pod, claim: PersistentVolumeClaim, other: Pod):
   const { namespace, name } = claim.metadata;
   if (other.metadata.uid === pod.metadata.uid || other.metadata.namespace !== namespace) return false;
   if (isForOnePod(claim)) return claimNamesOf(other).includes(name);
-  if (deploymentNameOf(other) !== deploymentNameOf(pod) || !writtenClaimsOf(other).includes(name)) return false;
+  const deployment = deploymentNameOf(pod);
+  // Only a pod's own Deployment stops the other for it, so waiting for any other workload might never end.
+  if (deployment === null || deploymentNameOf(other) !== deployment) return false;
+  if (!writtenClaimsOf(other).includes(name)) return false;
+  if (allowsConcurrentWriters(pod) && allowsConcurrentWriters(other)) return false;
   // A ReplicaSet has two active pods only if it has been scaled up since, and then they are meant to share.
   return controllerOf(other)?.uid !== controllerOf(pod)?.uid || !isActive(other);
 }
@@ -64,18 +69,24 @@ export const allowsConcurrentWriters = ({ metadata }: Pick<PodTemplateSpec, 'met
 export const isWaitingForClaim = ({ status }: Pod): boolean =>
   status?.containerStatuses?.some(({ state }) => state?.waiting?.reason === waitingForClaim) === true;
 
-/** Marks a new pod of `set`, if its Deployment has one replica and a claim that is replicated or may turn out to be. */
+/** Whether the Deployment has one replica, and writes to a claim that is for one writer or may turn out to be. */
+export function hasSingleWriter(state: State, { metadata, spec }: Deployment, template = spec.template): boolean {
+  if ((spec.replicas ?? 1) > 1) return false;
+  return writtenClaimsOf(template).some((name) => {
+    const claim = get<PersistentVolumeClaim>(state, claimKey(metadata.namespace, name));
+    return claim === null || isForOneWriter(state, claim);
+  });
+}
+
+/** Marks a new pod of `set`, if it may have to wait for its predecessor. */
 export function withSingleReplicaMark(state: State, set: ReplicaSet, pod: Pod): Pod {
   const owner = controllerOf(set);
   const { namespace = '', annotations } = pod.metadata;
   if (owner?.kind !== 'Deployment') return pod;
   const deployment = get<Deployment>(state, objectKey(resources.deployments, namespace, owner.name));
-  if ((deployment?.spec.replicas ?? 1) > 1 || allowsConcurrentWriters(pod)) return pod;
-  const mayBeReplicated = writtenClaimsOf(pod).some((name) => {
-    const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
-    return claim === null || !isClaimBound(claim) || isReplicatedClaim(state, claim);
-  });
-  if (!mayBeReplicated) return pod;
+  if (deployment === null || !hasSingleWriter(state, deployment, pod)) return pod;
+  // A node of an earlier release would make it wait even for a pod that allows two writers.
+  if (allowsConcurrentWriters(pod) && !supports(state, 'single-writers')) return pod;
   return { ...pod, metadata: { ...pod.metadata, annotations: { ...annotations, [singleReplicaAnnotation]: 'true' } } };
 }
 
@@ -93,8 +104,18 @@ export function writtenClaimsOf(pod: Pick<Pod, 'spec'>): readonly string[] {
 const isForOnePod = ({ spec }: PersistentVolumeClaim): boolean =>
   spec.accessModes?.includes('ReadWriteOncePod') === true;
 
+/** Volumes of NFS servers and of other drivers keep Kubernetes' rules. One that isn't known yet may be a built-in one. */
+function isForOneWriter(state: State, { spec }: PersistentVolumeClaim): boolean {
+  if (spec.accessModes?.includes('ReadWriteMany') === true) return false;
+  const volume = spec.volumeName ? get<PersistentVolume>(state, volumeKey(spec.volumeName)) : null;
+  if (volume === null) return true;
+  const isNodeFolder = volume.spec.local !== undefined || volume.spec.hostPath !== undefined;
+  return isNodeFolder || localVolumeOf(volume) !== null || isReplicatedVolume(volume);
+}
+
 /** A Deployment names each ReplicaSet after itself and a hash. The name also matches one that was deleted and created again. */
 function deploymentNameOf(pod: Pod): string | null {
   const owner = controllerOf(pod);
-  return owner?.kind === 'ReplicaSet' ? owner.name.replace(/-[^-]*$/, '') : null;
+  const suffix = `-${pod.metadata.labels?.['pod-template-hash']}`;
+  return owner?.kind === 'ReplicaSet' && owner.name.endsWith(suffix) ? owner.name.slice(0, -suffix.length) : null;
 }

@@ -48,11 +48,12 @@ function withClaim(spec, options) {
   };
 }
 
-function deployed(options, spec = slowToStop()) {
-  const scene = withClaim(claimSpec(), options);
+function deployed(options, spec = slowToStop(), claim = claimSpec()) {
+  const scene = withClaim(claim, options);
   const answer = scene.call(1, 'POST', deploymentsPath, { metadata: { name: 'db' }, spec });
   assert.is(answer.warning, '');
-  scene.writes();
+  if (claim.storageClassName === 'local') scene.until('the first pod', () => scene.pods().some(isReady), 20_000);
+  else scene.writes();
   return scene;
 }
 
@@ -153,18 +154,75 @@ test('a second pod that names its node waits for a ReadWriteOncePod claim', () =
   scene.replace('the first pod to end', (path) => accepted(scene.call(1, 'DELETE', path), 200));
 });
 
-test('the API warns of a rolling update on a local claim, whichever is created first', () => {
-  const scene = cluster({ peers: 1 }),
-    warning = /an update of Deployment \\"db\\" runs its old and new pod at the same time on claim \\"data\\"/;
-  const patch = (spec) => scene.call(1, 'PATCH', `${deploymentsPath}/db`, { spec }).warning;
-  accepted(scene.call(1, 'POST', deploymentsPath, { metadata: { name: 'db' }, spec: slowToStop() }), 201);
-  assert.match(
-    scene.call(1, 'POST', claims, { metadata: { name: 'data' }, spec: claimSpec('local') }).warning,
-    warning,
+const onLocalClaim = (spec = slowToStop(), options = {}) => deployed(options, spec, claimSpec('local'));
+const readyCount = (scene) => scene.pods().filter(isReady).length;
+
+function marked(image) {
+  const spec = slowToStop(image);
+  spec.template.metadata.annotations = { 'shoal.dev/concurrent-writers': 'true' };
+  return spec;
+}
+
+for (const [where, options, node] of [
+  ['a member', {}, 2],
+  ['a worker', { peers: 4, workers: 1 }, 4],
+]) {
+  test(`pods take turns on a local claim of ${where}`, () => {
+    const scene = onLocalClaim(slowToStop('shoal/db:1', node), options);
+    scene.replace('an update', () => scene.update(slowToStop('shoal/db:2', node)));
+    scene.replace('a deletion', (path) => accepted(scene.call(1, 'DELETE', path), 200));
+  });
+}
+
+test('two pods overlap only if both allow two writers', () => {
+  const scene = onLocalClaim();
+  scene.replace('an update that adds the mark', () => scene.update(marked('shoal/db:2')));
+  scene.update(marked('shoal/db:3'));
+  scene.until(
+    'both pods to run',
+    () => scene.pods().filter((pod) => pod.status.phase === 'Running').length === 2,
+    10_000,
   );
-  assert.match(patch({ minReadySeconds: 1 }), warning);
-  assert.is(patch({ replicas: 2 }), '', 'several replicas share on purpose');
-  assert.is(patch({ replicas: 1, strategy: { type: 'Recreate', rollingUpdate: null } }), '', 'Recreate is safe');
+  scene.until('the old pod to go', () => scene.pods().length === 1, 20_000);
+  const unmarked = slowToStop('shoal/db:4');
+  unmarked.template.metadata.annotations = null;
+  scene.replace('an update that removes the mark', () => scene.update(unmarked));
+});
+
+test('the pods of a ReadWriteMany claim overlap', () => {
+  const scene = deployed({}, slowToStop(), { ...claimSpec('local'), accessModes: ['ReadWriteMany'] });
+  scene.update(slowToStop('shoal/db:2'));
+  scene.until(
+    'both pods to run',
+    () => scene.pods().filter((pod) => pod.status.phase === 'Running').length === 2,
+    10_000,
+  );
+  assert.not.match(scene.events(), 'WaitingForClaim');
+});
+
+test('no pod waits for another workload that shares its claim', () => {
+  const scene = onLocalClaim();
+  const [{ metadata, spec }] = scene.pods();
+  function create(path, name) {
+    const { template } = slowToStop();
+    const labels = { app: name };
+    const own = { selector: { matchLabels: labels }, template: { ...template, metadata: { labels } } };
+    accepted(scene.call(1, 'POST', path, { metadata: { name }, spec: own }), 201);
+  }
+  create(deploymentsPath, 'db-worker');
+  create(deploymentsPath.replace('deployments', 'replicasets'), 'db-helper');
+  const job = { template: { spec: { ...slowToStop().template.spec, restartPolicy: 'Never' } } };
+  accepted(
+    scene.call(1, 'POST', '/apis/batch/v1/namespaces/default/jobs', { metadata: { name: 'db' }, spec: job }),
+    201,
+  );
+  scene.until('the other workloads', () => readyCount(scene) === 4, 20_000);
+  const copy = { metadata: { name: 'copy', annotations: metadata.annotations }, spec };
+  accepted(scene.call(1, 'POST', podsPath, copy), 201);
+  scene.until('a copy of the pod', () => readyCount(scene) === 5, 20_000);
+  scene.update(slowToStop('shoal/db:2'));
+  const isUpdated = (pod) => pod.spec.containers[0].image === 'shoal/db:2' && isReady(pod);
+  scene.until('an update beside them', () => scene.pods().some(isUpdated), 30_000);
 });
 
 test.run();

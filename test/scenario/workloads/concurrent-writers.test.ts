@@ -50,13 +50,32 @@ for (const className of ['replicated', 'local'])
   test(`a service on a marked ${className} volume starts first, on its node, and outlasts a bad version`, () =>
     onThree(version(1, { className, isMarked: false }), async (shop) => {
       assert.equal((await update(shop, version(2, { className, isMarked: false }))).seen, stopFirst);
-      const { seen, nodes, said } = await update(shop, version(3, { className }));
+      const first = await update(shop, version(3, { className }));
+      assert.equal(first.seen, stopFirst, "the old pod doesn't allow two writers");
+      const { seen, nodes, said } = await update(shop, version(4, { className }));
       assert.equal([seen, nodes.size], [startFirst, 1]);
       assert.not.match(said, /warning/i);
       const failed = await update(shop, version('crashes', { className }), shop.fails);
       assert.is(failed.seen.fewest, 1);
       assert.match(failed.said, 'The previous version of web keeps serving');
     }));
+
+test('without the mark, neither start-first nor a rollback to a marked release runs two pods', () =>
+  withShop(version(1, { className: 'local' }), async (shop) => {
+    const deploy = { update_config: { order: 'start-first' } };
+    const file = version(2, { className: 'local', isMarked: false, deploy });
+    const { seen, said } = await update(shop, file);
+    assert.equal(seen, stopFirst);
+    assert.match(said, 'ignored: one pod at a time writes to a volume');
+    assert.equal((await update(shop, file, () => shop.succeeds('deploy --rollback'))).seen, stopFirst);
+    assert.is(shop.tagsOf('web'), '1');
+  }));
+
+test('without the mark, the old pod also stops first if the node has no room for both', () => {
+  const deploy = { resources: { reservations: { cpus: '1.2' } } };
+  const large = (tag) => version(tag, { className: 'local', isMarked: false, deploy });
+  return withShop(large(1), async (shop) => assert.equal((await update(shop, large(2))).seen, stopFirst));
+});
 
 test('an unmarked volume, stop-first and a larger size each make the service stop first', () =>
   onThree(version(1), async (shop) => {

@@ -1,5 +1,5 @@
-// Decides when a single replica that allows two writers must stop first after all. Its new pod can only run on the node
-// that has its claims, so without room there the update would wait for ever.
+// Decides when a single replica with a claim must stop before its new pod is placed. That pod can only run on the node
+// that has the claim, so without room there the update would wait for ever.
 
 import { withDefaultLimits } from '../../../../cluster/api/admission/limitranger.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
@@ -13,7 +13,11 @@ import { mobilityOf } from '../../../../cluster/state/mobility.ts';
 import { dependents, get, podsOnNode } from '../../../../cluster/state/query.ts';
 import { quotaRefusal } from '../../../../cluster/state/quota.ts';
 import type { State } from '../../../../cluster/state/state.ts';
-import { allowsConcurrentWriters } from '../../../../cluster/state/volumes/exclusive-claims.ts';
+import {
+  allowsConcurrentWriters,
+  hasSingleWriter,
+  isSingleReplica,
+} from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import { misfitsOf, shortageFor } from '../../../agents/pod/node-fit.ts';
 import type { ReconcileContext } from '../controller.ts';
 import { podFromTemplate } from '../pod-template.ts';
@@ -25,7 +29,8 @@ export function needsOldPodsRoom(
   oldSets: readonly ReplicaSet[],
   context: ReconcileContext,
 ): boolean {
-  if (!allowsConcurrentWriters(deployment.spec.template) || (deployment.spec.replicas ?? 1) > 1) return false;
+  if ((deployment.spec.replicas ?? 1) > 1) return false;
+  if (!hasSingleWriter(state, deployment) && !allowsConcurrentWriters(deployment.spec.template)) return false;
   const olds = oldSets.flatMap((set) => podsOf(state, set)).filter(isActive);
   const refusal = conditionOf(newSet.status?.conditions, 'ReplicaFailure');
   if (refusal !== null) {
@@ -41,7 +46,7 @@ export function needsOldPodsRoom(
 }
 
 export const awaitsRoom = (pod: Pod): boolean =>
-  allowsConcurrentWriters(pod) &&
+  (isSingleReplica(pod) || allowsConcurrentWriters(pod)) &&
   isActive(pod) &&
   conditionOf(pod.status?.conditions, 'PodScheduled')?.reason === 'Unschedulable';
 

@@ -7,7 +7,16 @@ import { mayShareVolumes } from './concurrent-writers.ts';
 import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
-import { hashOf, liveWorkloadOf, mayUseShoal, metadataOf, objectName, selectorOf, unlessEmpty } from './context.ts';
+import {
+  hashOf,
+  liveWorkloadOf,
+  mayUse,
+  mayUseShoal,
+  metadataOf,
+  objectName,
+  selectorOf,
+  unlessEmpty,
+} from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { folderExclusionOf, isNamed, mountsOf } from './mounts.ts';
@@ -257,7 +266,7 @@ function strategyOf(
   replicas: number,
   hasHostPorts: boolean,
 ): { value: object; overlaps: boolean; sharesVolumes?: true } {
-  const { service, project } = context;
+  const { service, project, surroundings } = context;
   const { order, parallelism = 1 } = service.deploy?.update_config ?? {};
   const step = parallelism || '100%';
   const surging = { type: 'RollingUpdate', rollingUpdate: { maxSurge: step, maxUnavailable: 0 } };
@@ -271,17 +280,21 @@ function strategyOf(
   if ((written.length === 0 && service.devices === undefined) || replicas > 1)
     return { value: surging, overlaps: true };
   if (mayShareVolumes(context, written)) return { value: surging, overlaps: true, sharesVolumes: true };
-  // On a replicated claim, the cluster stops the old pod once the new one has its image, and never runs both.
-  const isHandedOver = written.filter(isNamed).some(({ source = '' }) => {
+  const builtIn = written.filter(isNamed).filter(({ source = '' }) => {
     const claim = claims.find(({ metadata }) => metadata.name === claimName(project, source));
-    return textAt(claim, 'spec.storageClassName') === replicatedClassName;
+    return ['local', replicatedClassName].includes(textAt(claim, 'spec.storageClassName'));
   });
-  if (isHandedOver && order === 'start-first')
-    context.warn('deploy.update_config.order', 'ignored: one pod at a time writes to a replicated volume');
-  if (isHandedOver) return { value: surging, overlaps: false };
-  return order === 'start-first'
-    ? { value: surging, overlaps: true }
-    : { value: { type: 'Recreate' }, overlaps: false };
+  if (order === 'start-first') {
+    if (builtIn.length === 0) return { value: surging, overlaps: true };
+    context.warn(
+      'deploy.update_config.order',
+      'ignored: one pod at a time writes to a volume without concurrent_writers',
+    );
+  }
+  // On a built-in claim, the cluster stops the old pod once the new one has its image. It knows no turns on anything else.
+  const isHandedOver =
+    builtIn.length === written.length && service.devices === undefined && mayUse(surroundings, 'single-writers');
+  return { value: isHandedOver ? surging : { type: 'Recreate' }, overlaps: false };
 }
 
 /** Docker's labels take any text, as annotations do. */

@@ -226,6 +226,18 @@ test('two pods never write to a volume, and a claim that exists keeps its class 
   );
 });
 
+test('an update is left to the cluster only if it makes the pods take turns on all that they write to', () => {
+  function typeOf(service, changes) {
+    const { unit } = alone({ volumes: [named('data')], ...service }, {}, { level: 12, ...changes });
+    return unit('app').workload.spec.strategy.type;
+  }
+  assert.is(typeOf({}, { className: 'local' }), 'RollingUpdate');
+  assert.is(typeOf({}, { className: 'replicated' }), 'RollingUpdate');
+  assert.is(typeOf({}, { className: 'longhorn' }), 'Recreate');
+  assert.is(typeOf({ volumes: [named('data'), { type: 'node', source: '/srv', target: '/srv' }] }), 'Recreate');
+  assert.is(typeOf({ deploy: { update_config: { order: 'start-first' } } }, { level: 11 }), 'Recreate');
+});
+
 test('services that are connected by volumes all name the same claims', () => {
   const services = {
     a: { volumes: [named('x')] },
