@@ -43,14 +43,14 @@ export interface Command {
    * Set by the scheduler and the controllers: the term whose leader made it. Refused under any other term.
    */
   readonly fence?: Term;
-  /** The client that asked for it, from feature level 5 on. Shoal's own commands have none. */
+  /** The client that asked for it. Shoal's own commands have none. */
   readonly account?: string;
-  /** Set if the client's request had one, from feature level 8 on. */
+  /** Set if the client's request had one. */
   readonly projectFence?: ProjectFence;
   readonly ops: readonly Op[];
 }
 
-/** An update that carries only what changed since the revision that it expects. From feature level 3 on. */
+/** An update that carries only what changed since the revision that it expects. */
 export interface DeltaOp {
   readonly op: 'delta';
   readonly key: ObjectKey;

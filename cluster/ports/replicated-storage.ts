@@ -298,13 +298,7 @@ export type DeviceCall =
    * Creates the block device on the running writer. Fails while there is a front of another attachment. Its reads wait
    * for no store but a writer's first, if the running writer and the node's QEMU allow that.
    */
-  | {
-      readonly call: 'start-front';
-      readonly attachment: string;
-      readonly writeThrough?: boolean;
-      /** A later writer may be one of release 0.7.0, so each read also waits for an answer from every other store. */
-      readonly forOlderWriters?: boolean;
-    }
+  | { readonly call: 'start-front'; readonly attachment: string; readonly writeThrough?: boolean }
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /**

@@ -24,7 +24,7 @@ import type { Line } from './lines.ts';
 import { patchBetween } from './patches.ts';
 import { sharedLines, sharedViewOf } from './shared-set.ts';
 import { encode } from './stretches.ts';
-import type { DeflateBudget, Encoding, WholeEncoding } from './stretches.ts';
+import type { DeflateBudget, Encoding } from './stretches.ts';
 import type { Patch } from './patches.ts';
 
 export interface SharedFeed {
@@ -36,7 +36,7 @@ export interface SharedFeed {
   canResume(revision: Revision): boolean;
   /** It stays as it is when the feed advances, and keeps that state in memory. */
   current(): SharedVersion;
-  complete(nowMs: number, encoding: WholeEncoding): Iterable<Uint8Array>;
+  complete(nowMs: number): Iterable<Uint8Array>;
   /** Frees the encoded complete set once it is too old to be used. */
   expire(nowMs: number): void;
 }
@@ -86,10 +86,7 @@ export function createSharedFeed(
   const latest = new Map<Entry['key'], { readonly entry: Entry; readonly object: KubeObject | null }>();
   /** By their encoding and first position in the log. All of them lead to its end. */
   let stretches = new Map<string, Iterable<Uint8Array>>();
-  const wholes = new Map<
-    WholeEncoding,
-    { readonly revision: Revision; readonly atMs: number; readonly chunks: Iterable<Uint8Array> }
-  >();
+  let whole: { readonly revision: Revision; readonly atMs: number; readonly chunks: Iterable<Uint8Array> } | undefined;
   const revision = (): Revision => log.at(-1)?.revision ?? knownAfter;
 
   function advance(state: State, changes: readonly Change[]): void {
@@ -193,7 +190,7 @@ export function createSharedFeed(
         const first = firstAfter(from),
           name = `${encoding} ${first}`;
         if (first >= end) return [];
-        const stretch = encoded.get(name) ?? encode(linesFrom(first, encoding === 'patched'), encoding, mayDeflate);
+        const stretch = encoded.get(name) ?? encode(linesFrom(first, encoding === 'patched'), mayDeflate);
         encoded.set(name, stretch);
         return stretch;
       },
@@ -201,8 +198,8 @@ export function createSharedFeed(
   }
 
   function expire(nowMs: number): void {
-    for (const [encoding, whole] of wholes)
-      if (nowMs - whole.atMs > workerLimits.completeSetKeptMs || whole.revision < knownAfter) wholes.delete(encoding);
+    if (whole === undefined) return;
+    if (nowMs - whole.atMs > workerLimits.completeSetKeptMs || whole.revision < knownAfter) whole = undefined;
   }
 
   return {
@@ -211,15 +208,10 @@ export function createSharedFeed(
     current,
     expire,
     canResume: (from) => from >= resumableFrom && from >= knownAfter,
-    complete(nowMs, encoding) {
+    complete(nowMs) {
       expire(nowMs);
-      const whole = wholes.get(encoding) ?? {
-        revision: revision(),
-        atMs: nowMs,
-        chunks: encode(sharedLines(contents, failed), encoding, () => true),
-      };
-      wholes.set(encoding, whole);
-      return [whole.chunks, current().since(whole.revision, encoding)].values().flatMap((chunks) => chunks);
+      whole ??= { revision: revision(), atMs: nowMs, chunks: encode(sharedLines(contents, failed), () => true) };
+      return [whole.chunks, current().since(whole.revision, 'deflated')].values().flatMap((chunks) => chunks);
     },
   };
 }

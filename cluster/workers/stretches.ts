@@ -7,9 +7,8 @@ import { chunksOf } from './lines.ts';
 import type { Line } from './lines.ts';
 import { sharedLineText } from './shared-set.ts';
 
-export type WholeEncoding = 'plain' | 'deflated';
 /** `patched` is deflated too. */
-export type Encoding = WholeEncoding | 'patched';
+export type Encoding = 'deflated' | 'patched';
 
 /** Whether the member has the time to compress so many bytes for a single worker. If so, they count as spent. */
 export type DeflateBudget = (bytes: number) => boolean;
@@ -26,7 +25,7 @@ export function createDeflateBudget(nowMs: () => number): DeflateBudget {
 }
 
 /** Encodes each chunk for its first reader, and keeps it for the others. Workers read plain and deflated chunks alike. */
-export function encode(lines: Iterable<Line>, encoding: Encoding, mayDeflate: DeflateBudget): Iterable<Uint8Array> {
+export function encode(lines: Iterable<Line>, mayDeflate: DeflateBudget): Iterable<Uint8Array> {
   const source = chunksOf(lines, countedText);
   const chunks: { readonly data: Uint8Array; readonly isFinal: boolean }[] = [];
   let readers = 0;
@@ -35,9 +34,9 @@ export function encode(lines: Iterable<Line>, encoding: Encoding, mayDeflate: De
     if (chunks[at]?.isFinal) return chunks[at].data;
     const plain = chunks[at]?.data ?? source.next().value;
     if (plain === undefined) return undefined;
-    const deflates = encoding !== 'plain' && (readers >= workerLimits.stretchReadersMin || mayDeflate(plain.length));
+    const deflates = readers >= workerLimits.stretchReadersMin || mayDeflate(plain.length);
     if (deflates) countVisits(Math.ceil(plain.length / workerLimits.deflatedBytesPerVisit));
-    chunks[at] = { data: deflates ? deflated(plain) : plain, isFinal: deflates || encoding === 'plain' };
+    chunks[at] = { data: deflates ? deflated(plain) : plain, isFinal: deflates };
     return chunks[at].data;
   }
 

@@ -86,9 +86,9 @@ const serveFailing = (node, name, requests) =>
     }
   });
 
-async function attach(writeThrough, fields) {
+async function attach(writeThrough) {
   await startWriter([a, b], writeThrough);
-  await a.must('start-front', { attachment: `a${epoch}`, writeThrough, ...fields });
+  await a.must('start-front', { attachment: `a${epoch}`, writeThrough });
 }
 
 /** Runs `work` while the store on `b` answers nothing. */
@@ -310,18 +310,7 @@ step("the writer's export for reads refuses changes", async () => {
   assert.equal([byteOn(a, offset), (await a.status()).writer.failedNodes], ['a', []]);
 });
 
-step('a front that may meet a writer of release 0.7.0 reads as that release did', async () => {
-  await attach(false, { forOlderWriters: true });
-  const offset = await freshBlock();
-  const request = await whileStalled(async () => {
-    const held = watch(read(offset));
-    assert.is(await stateOf(held), 'pending');
-    return held;
-  });
-  assert.is(await request.ended, 'acknowledged');
-});
-
-step('so does a front that starts on such a writer', async () => {
+step('a front that starts on a writer of release 0.7.0 reads as that release did', async () => {
   await startWriter([a, b], false);
   updateRecord(join(a.paths.run, `writer-${epoch}`), { exportsReads: undefined });
   await a.must('start-front', { attachment: 'adopted' });

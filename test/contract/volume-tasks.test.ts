@@ -150,19 +150,6 @@ needingRestic('a snapshot whose room another takes for a while does without a co
   }),
 );
 
-needingRestic('a peer of 0.8.0 gets only the reply from a newly installed session', () =>
-  withNode(async ({ dir, repository }) => {
-    const program = join(import.meta.dirname, '../../runtime/storage/tasks/main.ts');
-    const session = spawn(process.execPath, [program, dir]);
-    const source = { kind: 'local', handle: 'old', containers: [], pauseMsMax: 60_000 };
-    session.stdin.write(`${JSON.stringify({ call: { call: 'capture', repository, source }, pids: [] })}\n`);
-    const [first] = await once(session.stdout, 'data');
-    session.stdin.end();
-    await once(session, 'exit');
-    assert.equal(JSON.parse(first), { ok: true });
-  }),
-);
-
 needingRestic('a pause stops the processes that a container has by then, and no former one', async () => {
   const [former, later] = [0, 1].map(() => spawn('sh', ['-c', 'trap "exit 7" CONT; echo; read line; exit 0']));
   const exits = Promise.all([former, later].map(async (each) => (await once(each, 'exit'))[0]));

@@ -107,7 +107,7 @@ export function nextUpdate(
       losses: heardUpTo === null ? [] : shared.lossesSince(heardUpTo),
     },
     own: chunksOf(lines),
-    shared: changes ?? sources.shared.complete(core.now(), 'deflated'),
+    shared: changes ?? sources.shared.complete(core.now()),
   };
 }
 

@@ -56,7 +56,7 @@ export interface DomainStatus {
   readonly stateWithoutPage?: DomainStatus['state'];
   /** Whether it is meant to have a certificate. */
   readonly isSecure: boolean;
-  /** It has no certificate, although its proxy and its backends are ready. Absent in releases before 0.9.0. */
+  /** It has no certificate, although its proxy and its backends are ready. */
   readonly lacksCertificate?: true;
   /** The nodes through which the last visit succeeded. */
   readonly nodes: readonly string[];
@@ -64,7 +64,7 @@ export interface DomainStatus {
   readonly message: string;
   /**
    * Whether the site is down. `partial` means that some paths or nodes fail, or that another service of the site's
-   * project has no ready pod. Absent if the site works or was stopped on purpose, and in releases before 0.7.0.
+   * project has no ready pod. Absent if the site works or was stopped on purpose.
    */
   readonly outage?: 'down' | 'partial';
 }

@@ -40,7 +40,7 @@ export function reservedPorts(node: Node, { takeoverPorts }: Takeover): Readonly
   return new Map([...users, ...clusterPorts]);
 }
 
-/** The same for the ports that are in use. A node of an earlier release doesn't say whether SSH is among them. */
+/** The same for the ports that are in use. */
 export function portsOfNode(node: Node, access: Takeover): ReadonlyMap<string, string> {
   const reported = node.metadata.annotations?.[listeningPortsAnnotation];
   const listening = (reported?.split(',') ?? []).filter((port) => port !== '' && !access.takeoverPorts.includes(port));

@@ -26,7 +26,7 @@ export const enforceLabel = 'pod-security.kubernetes.io/enforce';
 /** On a grant's binding, with the value "true": the owner accepts that it reaches beyond its namespace. */
 export const unconfinedAnnotation = 'shoal.dev/unconfined';
 
-/** PodSecurity's label also keeps pods off the process runtime, and binds members of earlier releases. */
+/** PodSecurity's label also keeps pods off the process runtime. */
 export const isConfined = ({ metadata: { labels = {} } }: KubeObject): boolean =>
   labels[confinedLabel] !== undefined && (labels[enforceLabel] ?? 'privileged') !== 'privileged';
 

@@ -70,7 +70,7 @@ function writeThroughStatus(front: Front): Pick<FrontStatus, 'skipsFlushes' | 'w
 
 export async function attach(
   paths: VolumePaths,
-  { attachment, writeThrough = false, forOlderWriters = false }: Extract<DeviceCall, { call: 'start-front' }>,
+  { attachment, writeThrough = false }: Extract<DeviceCall, { call: 'start-front' }>,
 ): Promise<void> {
   const status = frontStatus(paths);
   if (status !== null && status.attachment !== attachment)
@@ -81,7 +81,7 @@ export async function attach(
   const writer = runningWriter(paths);
   if (writer === null) throw new Error('the volume has no writer');
   if (writeThrough && writer.syncsWrites === false) throw new Error("the volume's writer doesn't sync its writes");
-  const readsLocally = !forOlderWriters && writer.exportsReads === true;
+  const readsLocally = writer.exportsReads === true;
   try {
     await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally });
   } catch (error) {

@@ -91,7 +91,7 @@ export interface BackupOutcome {
   readonly lacksFolders?: boolean;
   /** Tells of optional hooks that failed, and of hooks that were not run. */
   readonly hookWarning?: string;
-  /** The claims whose pause or room came near its limit. From release 0.9.0 on. */
+  /** The claims whose pause or room came near its limit. */
   readonly tight?: readonly ClaimMargins[];
 }
 

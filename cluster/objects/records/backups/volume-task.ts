@@ -56,22 +56,22 @@ interface TaskBase extends KubeObject {
   readonly attempts: number;
   /** Why it failed, or last failed. */
   readonly message: string;
-  /** A restore or a replace has failed, or last failed, because a disk is too full. Needs feature level 8. */
+  /** A restore or a replace has failed, or last failed, because a disk is too full. */
   readonly lacksRoom?: boolean;
-  /** It has failed because its node has no restic. Needs feature level 8. */
+  /** It has failed because its node has no restic. */
   readonly lacksRestic?: boolean;
   readonly finishedAt?: string;
   /**
    * The names of the tasks that this task waits for. It starts once the leader sees that they no longer conflict with
-   * it. Needs feature level 7.
+   * it.
    */
   readonly after?: readonly string[];
   /**
    * Set if a local volume is copied while its pods run. Until the node reports `done`, the leader runs no hook and stops
-   * no pod. Needs feature level 9.
+   * no pod.
    */
   readonly precopy?: 'wanted' | 'done';
-  /** Set during a long step. Needs feature level 9. */
+  /** Set during a long step. */
   readonly progress?: TaskProgress;
 }
 
@@ -88,7 +88,7 @@ export interface BackupTask extends ClaimTask {
   /** For the snapshot, besides the claim's name. */
   readonly tags?: readonly string[];
   readonly saved?: Saved;
-  /** Set if the volume is neither local nor replicated. From feature level 5. */
+  /** Set if the volume is neither local nor replicated. */
   readonly foreign?: ForeignSource;
   /** The names of its quiesce tasks. */
   readonly quiescing?: readonly string[];
@@ -101,7 +101,7 @@ export interface BackupTask extends ClaimTask {
   readonly point?: { readonly holdsUpload: boolean; readonly isEarly?: boolean };
   /** The upload reads from the volume itself, and not from a full copy. */
   readonly isLive?: boolean;
-  /** The snapshot's instant is fixed, but the upload still waits for its full copy. Needs feature level 9. */
+  /** The snapshot's instant is fixed, but the upload still waits for its full copy. */
   readonly isCopying?: boolean;
   /** The volume that its hooks prepare. A snapshot of another would lack what they did. */
   readonly hookedVolume?: string;
@@ -153,7 +153,7 @@ export interface QuiesceTask extends TaskBase {
   readonly freezable: readonly string[];
   /** The failures of optional hooks. */
   readonly warnings: readonly string[];
-  /** Set if it runs no hooks, but pauses the node's writers for a joint snapshot. Needs feature level 10. */
+  /** Set if it runs no hooks, but pauses the node's writers for a joint snapshot. */
   readonly pause?: Pause;
   /** Set once such a task is `done`, which it is only if its pause lasted until the leader released it. */
   readonly pausedMs?: number;
@@ -214,7 +214,7 @@ export interface MoveTask extends Swap {
 /** A restore in place. It is the leader's work: a restore task of its own fills the new volume. */
 export interface ReplaceTask extends Swap {
   readonly action: 'replace';
-  /** To fill another volume if the node of the first is lost. From feature level 5. */
+  /** To fill another volume if the node of the first is lost. */
   readonly repository?: Repository | null;
   readonly snapshot?: Snapshot | null;
   /** Null until the claim has been closed. */
@@ -224,7 +224,7 @@ export interface ReplaceTask extends Swap {
   readonly absent?: { readonly claim: PersistentVolumeClaim; readonly reclaimPolicy: VolumeSettings['reclaimPolicy'] };
 }
 
-/** The claims of one namespace, which get their new volumes in one command or not at all. From feature level 5. */
+/** The claims of one namespace, which get their new volumes in one command or not at all. */
 export interface RestoreGroup {
   readonly id: string;
   readonly size: number;
@@ -294,7 +294,7 @@ export interface Repository {
 export interface Snapshot {
   readonly id: string;
   readonly bytes: number;
-  /** What the files of a local claim took on its disk, which is less if they are sparse. From release 0.8.0 on. */
+  /** What the files of a local claim took on its disk, which is less if they are sparse. */
   readonly diskBytes?: number;
   /** Restic doesn't record the directory that it starts in. */
   readonly root: { readonly uid: number; readonly gid: number; readonly mode: number };
@@ -316,7 +316,7 @@ export interface Saved {
   /** `point-in-time`: as after a power cut at one instant. `file-by-file`: each file as it was when it was read. */
   readonly consistency: 'point-in-time' | 'file-by-file';
   readonly pausedMs: number;
-  /** Set if the backup looked for room for a full copy. From release 0.9.0 on. */
+  /** Set if the backup looked for room for a full copy. */
   readonly room?: SnapshotRoom;
 }
 

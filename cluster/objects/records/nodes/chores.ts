@@ -94,8 +94,8 @@ export function withCordon(node: Node, chore: string | undefined): Node {
 }
 
 /**
- * Below feature level 9, a reboot keeps its progress in this mark. A recorded one sets only `chore` and `atMs`, and only
- * during the node's turn. That keeps the command of 0.8.0, which knows no lock, from rebooting a second machine.
+ * A reboot sets only `chore` and `atMs`, and only during the node's turn. The other fields are the progress that one
+ * without a record has left, below feature level 9.
  */
 export interface RebootMark extends Partial<Omit<Reboot, 'node'>> {
   /** The chore that holds the node's alarms. */

@@ -107,7 +107,7 @@ export interface VolumeRecord extends KubeObject {
    * 0.6.0 can't use it.
    */
   readonly syncsAfterWrite?: boolean;
-  /** Its minimum of copies is lowered, and the cluster has had too few servers since. From feature level 8 on. */
+  /** Its minimum of copies is lowered, and the cluster has had too few servers since. */
   readonly awaitsServers?: boolean;
   /** How often the cluster had been recovered when the leader last reviewed this record. */
   readonly recoveries?: number;
@@ -118,7 +118,7 @@ export interface VolumeRecord extends KubeObject {
    * level 7.
    */
   readonly beforeSalvage?: VolumeRecord | null;
-  /** It was salvaged from a copy that wasn't in sync, so its leftovers may be newer. From feature level 9 on. */
+  /** It was salvaged from a copy that wasn't in sync, so its leftovers may be newer. */
   readonly hasLostWrites?: boolean;
   /** Why the last salvage was undone. */
   readonly salvageFailure?: string;
@@ -193,7 +193,7 @@ export interface Copy {
    */
   readonly suspect?: 'damaged' | 'disputed' | 'copied' | null;
   readonly report: CopyReport | null;
-  /** Its file was a leftover of this other volume, and is renamed when it is first opened. Needs feature level 8. */
+  /** Its file was a leftover of this other volume, and is renamed when it is first opened. */
   readonly takenFrom?: string;
 }
 
@@ -349,7 +349,7 @@ export interface Attachment {
    */
   readonly writeMode?: 'undecided' | 'through' | 'flush';
   readonly writeModeReason?: string;
-  /** Its node takes `roundTripUs` from the kernel. Needs feature level 11. */
+  /** Its node takes `roundTripUs` from the kernel. */
   readonly hasKernelRoundTrip?: true;
   /** Its snapshots outlast a new epoch. Set if it began at feature level 9 or later. */
   readonly hasLastingSnapshots?: boolean;
@@ -415,9 +415,9 @@ export interface StorageNode extends KubeObject {
   readonly freeBytes: number;
   /** How long the disk of its copies takes for a synced write. */
   readonly flushUs?: number;
-  /** A daemon has run since before QEMU was upgraded. From feature level 9. */
+  /** A daemon has run since before QEMU was upgraded. */
   readonly runsOldQemu?: boolean;
-  /** The files on its disk that no record named as its copy. From feature level 4. */
+  /** The files on its disk that no record named as its copy. */
   readonly leftovers?: readonly CopyFile[];
 }
 

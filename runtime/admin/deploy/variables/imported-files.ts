@@ -6,7 +6,7 @@ import { having, listOf, optional, text, textMap } from '../../../../cluster/obj
 import { contentOf } from '../translate/inputs.ts';
 import type { Values } from '../translate/interpolation.ts';
 
-/** A key in the Secret of the stored variables. No variable can have this name, so older commands ignore it. */
+/** A key in the Secret of the stored variables. No variable can have this name. */
 export const importsKey = '.imports';
 
 export interface ImportedFile {

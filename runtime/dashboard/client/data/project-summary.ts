@@ -28,7 +28,6 @@ export const releaseTones: Record<ReleaseView['status'], Tone> = {
 const lateMs = 60_000;
 
 const hidden: Finding = { status: 'Not shown', tone: 'idle', detail: 'Your roles don’t allow this.' };
-const unreported: Finding = { status: 'Not shown', tone: 'idle', detail: 'This peer runs an older release.' };
 
 export function summaryOf(project: ShownProject, details: ProjectDetails, view: View): Record<string, Finding> {
   const backups = view.cluster?.backups?.map((backup) => withClaimsOf(project.namespace, backup));
@@ -85,8 +84,7 @@ function releaseOf({ releases, deployments }: ProjectDetails, nowMs: number): Fi
 }
 
 function schedulesOf(schedules: readonly ScheduleView[] | null | undefined, nowMs: number): Finding {
-  if (schedules === undefined) return unreported;
-  if (schedules === null) return hidden;
+  if (!schedules) return hidden;
   if (schedules.length === 0) return { status: 'None', tone: 'idle', detail: '' };
   const share = (some: readonly ScheduleView[], word: string, tone: Tone): Finding => ({
     status: `${some.length} of ${schedules.length} ${word}`,
@@ -148,8 +146,7 @@ export const backupTones: Record<ReturnType<typeof outcomeWord>, Tone> = {
 };
 
 function storedVariables({ variables }: ProjectDetails): Finding {
-  if (variables === undefined) return unreported;
-  if (variables === null) return hidden;
+  if (variables === undefined || variables === null) return hidden;
   return { status: variables === 0 ? 'None stored' : `${variables} stored`, tone: 'idle', detail: '' };
 }
 

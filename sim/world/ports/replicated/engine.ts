@@ -81,7 +81,6 @@ interface Device {
   readonly fileSystem: FileSystem;
   readonly pods: Set<string>;
   readonly writeThroughProblem: string | null;
-  readonly readsLocally: boolean;
 }
 type Reply = (reply: StorageReply) => void;
 
@@ -189,7 +188,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               failure: front.failure,
               isDamaged: front.failure === readOnly,
               skipsFlushes: front.skipsFlushes,
-              ...(devices.get(volume)?.readsLocally === true && { readsLocally: true }),
+              readsLocally: true,
               ...(frontProblem && { writeThroughProblem: frontProblem }),
             },
     };
@@ -321,7 +320,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
 
   function newDevice(
     volume: string,
-    { attachment, writeThrough = false, forOlderWriters = false }: DeviceCall & { readonly call: 'start-front' },
+    { attachment, writeThrough = false }: DeviceCall & { readonly call: 'start-front' },
   ): Device {
     const front = startFront(attachment, writeThrough, () => writers.get(volume) ?? null),
       pods = new Set<string>();
@@ -333,7 +332,6 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     return {
       front,
       pods,
-      readsLocally: !forOlderWriters,
       writeThroughProblem: writeThrough ? engine.frontProblem : null,
       fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program),
     };

@@ -84,7 +84,7 @@ test('a changed endpoint costs less than its own size, and is encoded once', () 
   assert.ok(chunk.length < JSON.stringify(endpoint(7, false)).length);
   assert.is([...second.version.since(1, 'patched')][0], chunk);
   for (const { version, endpoints } of [second, third])
-    for (const encoding of ['plain', 'deflated', 'patched'])
+    for (const encoding of ['deflated', 'patched'])
       assert.equal(apply(held, version.since(1, encoding)).shared.objects.get(key).endpoints, endpoints);
   assert.is(apply(nothingHeld, [chunk]), undefined);
 });
@@ -93,17 +93,17 @@ test('beyond its budget, a member compresses only the stretches that several wor
   let nowMs = 0;
   const budget = createDeflateBudget(() => nowMs);
   const lines = Array.from({ length: 1_000 }, (_, n) => [`core/services/default/web-${n}`, null]);
-  const [plain] = encode(lines, 'plain', budget);
+  const [plain] = encode(lines, () => false);
   const isCompressed = ([chunk]) => {
     assert.equal(inflated(chunk), plain);
     return chunk.length < plain.length;
   };
   assert.ok(budget(workerLimits.deflatedBytesPerSecond));
-  const stretch = encode(lines, 'patched', budget);
+  const stretch = encode(lines, budget);
   assert.is(Array(20).fill(stretch).map(isCompressed).indexOf(true) + 1, workerLimits.stretchReadersMin);
   assert.ok(isCompressed(stretch));
   nowMs += 1_000;
-  assert.ok(isCompressed(encode(lines, 'patched', budget)));
+  assert.ok(isCompressed(encode(lines, budget)));
 });
 
 test.run();

@@ -18,7 +18,6 @@ import {
   copySize,
   isReplicatedVolume,
   replicatedDataFinalizer,
-  skipsDataJournal,
   writeThroughOf,
 } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
@@ -197,7 +196,6 @@ function factsOf(
     canMovePodsTo: (node) => canMovePodsTo(state, scheduledPodsOf(state, claim), node),
     suffix,
     writeThrough: writeThroughOf(claim, volume),
-    skipsDataJournal: skipsDataJournal(claim),
     ...(claim !== null && { chooseJournal: () => chooseJournal(state, claim) }),
     isCopyingPoint: () => isCopyingPoint(state, claim),
     wallMs: nowWallMs,

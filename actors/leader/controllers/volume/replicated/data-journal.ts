@@ -15,7 +15,7 @@ interface JournalFields {
 /** For a new attachment. */
 export function journalFields(record: VolumeRecord, facts: VolumeFacts): JournalFields {
   const choice = facts.chooseJournal?.();
-  if (choice === undefined) return { attachment: facts.skipsDataJournal === true ? { skipsDataJournal: true } : {} };
+  if (choice === undefined) return { attachment: {} };
   const { skipsDataJournal, isForDatabase, reason: dataJournalReason } = choice;
   const withoutJournal = {
     attachment: { skipsDataJournal, ...(isForDatabase && { isForDatabase }), dataJournalReason },

@@ -236,7 +236,7 @@ export function startEpoch(record: VolumeRecord, plan: EpochPlan, facts: VolumeF
     attachment,
     openedEpoch: record.openedEpoch ?? 0,
     vote: isWritable ? vote : null,
-    ...(facts.writeThrough && { offersWriteThrough: mayWriteThrough(attachment, facts) }),
+    offersWriteThrough: mayWriteThrough(attachment, facts),
     syncsAfterWrite: true,
     ...(lacksTables(record) && { tables: facts.suffix() }),
     comparison: comparison?.state === 'running' ? { ...comparison, state: 'requested', results: [] } : comparison,

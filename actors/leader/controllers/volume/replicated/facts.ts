@@ -7,11 +7,8 @@ import type { NodeDomains } from '../../../../../cluster/objects/kinds/failure-d
 
 export interface VolumeFacts {
   readonly redundancy: Redundancy;
-  /** Unset until the cluster's feature level allows write-through. */
-  readonly writeThrough?: WriteThroughSetting;
-  /** The claim has opted out of data journaling, and every node knows how to. */
-  readonly skipsDataJournal?: boolean;
-  /** Takes the place of `skipsDataJournal` from feature level 11. It reads all workloads of the claim's namespace. */
+  readonly writeThrough: WriteThroughSetting;
+  /** Unset without a claim. It reads all workloads of the claim's namespace. */
   chooseJournal?(): JournalChoice;
   /** Whether a restore point's snapshot of it is still being copied. Growing would lose that for good. */
   isCopyingPoint?(): boolean;

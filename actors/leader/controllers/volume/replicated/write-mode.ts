@@ -25,7 +25,6 @@ const flushMarginUs = 6_000;
 /** For a new attachment. A journaled volume whose earlier choice is unknown is judged once more by the earlier rule. */
 export function initialWriteMode(record: VolumeRecord, facts: VolumeFacts, skipsDataJournal: boolean): Choice {
   const { writeThrough } = facts;
-  if (writeThrough === undefined) return {};
   const needsEarlierRule = record.hadNoWriteThrough === undefined && record.formattedBytes > 0 && !skipsDataJournal;
   const hasKernelRoundTrip = !needsEarlierRule;
   if (writeThrough === 'auto') return { writeMode: 'undecided', ...(hasKernelRoundTrip && { hasKernelRoundTrip }) };

@@ -65,6 +65,7 @@ function review(record, { down = [], waitedMs = 0, ...facts } = {}) {
   });
   return reviewVolume(record, {
     redundancy: { copies: 3, minCopies: 2 },
+    writeThrough: 'never',
     requestedBytes: 100,
     isDeleted: false,
     users: [],
