@@ -68,6 +68,9 @@ export async function upgradeProject(previous: readonly string[]): Promise<void>
     const finish = [...shoalCommand, 'upgrade', 'finish', '--kubeconfig', node.kubeconfig];
     console.log(await until('the new feature level', () => node.ok(finish), patienceMs));
     await expectNoChange('after the upgrade');
+    assert.is((await old.shoal.ok('up')).match(/ is unchanged/g)?.length, 3);
+    assert.match((await old.shoal.run(['down', '-v'])).stderr, 'shop is protected');
+    console.log('the old command still deploys, and asks for consent');
 
     console.log(`an unchanged deployment: ${(await counted.shoal.ok('up')).split('\n').at(-1)}`);
 
