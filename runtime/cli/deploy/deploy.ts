@@ -54,7 +54,7 @@ import { afterError, afterFailure } from '../../admin/deploy-steps/auto-rollback
 import type { Interruption } from '../../admin/deploy-steps/auto-rollback.ts';
 import type { DeployFlags } from '../../admin/deploy-steps/flags.ts';
 import { keptVolumeWarnings } from './kept-volumes.ts';
-import { filesReadLine } from './files-read.ts';
+import { nameFilesRead } from './files-read.ts';
 import { checkFiles, checkProfiles } from './left-out.ts';
 import { announceVolumes, folderQuestion } from '../../admin/deploy-steps/plan.ts';
 import { objectsForNewCluster } from './print-new.ts';
@@ -182,7 +182,7 @@ async function withPrepared<T>(
     const settled = await settleCheckout({ checkout, ids, facts: draft.facts, releases: store.get() }, flags);
     // `run` leaves the deployment of its own service as it is, and may get values from --env.
     const deployed = services.filter((name) => name !== oneOff);
-    if (before.length === 0 && deployed.length > 0) computer().console.error(await filesReadLine(compose, flags));
+    if (before.length === 0 && deployed.length > 0) await nameFilesRead(compose, flags);
     checkStored(compose, installed, project.name, flags);
     const comparison = { usage, plan: draft.plan, installed, before };
     const { unset = [] } = flags;

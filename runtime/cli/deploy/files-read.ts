@@ -6,8 +6,9 @@ import { pathInProject } from '../../admin/deploy/compose/compose-files.ts';
 import type { Compose, ComposeFlags } from '../../admin/deploy/compose/compose.ts';
 import { envFilesOf } from '../../admin/deploy/compose/env-files.ts';
 import { envFileTemplatesIn } from '../../admin/deploy/variables/imported-files.ts';
+import { computer } from '../../client/computer.ts';
 
-export async function filesReadLine(compose: Compose, flags: ComposeFlags): Promise<string> {
+export async function nameFilesRead(compose: Compose, flags: ComposeFlags): Promise<void> {
   const { directory } = compose;
   const ofServices = envFileTemplatesIn(await compose.templates().catch(() => ({})));
   const envFiles = [
@@ -15,5 +16,5 @@ export async function filesReadLine(compose: Compose, flags: ComposeFlags): Prom
     ...ofServices.map((path) => resolve(directory, path)).filter((path) => existsSync(path)),
   ];
   const paths = new Set([...(await compose.files()), ...envFiles].map((path) => pathInProject(directory, path)));
-  return `Read ${[...paths].join(', ')}.`;
+  if (paths.size > 0) computer().console.error(`Read ${[...paths].join(', ')}.`);
 }

@@ -26,7 +26,10 @@ test('`down -v` names the volumes of mounted folders, which it keeps', () => {
   };
   return withShop(shopAt(1, { volumes: [uploads] }), async (shop) => {
     const output = await shop.succeeds('compose down -v --confirm shop');
-    assert.match(output, /volume data: deleted\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/);
+    assert.match(
+      output,
+      /volume data: deleted.*\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/,
+    );
   });
 });
 

@@ -12,7 +12,7 @@ const staging = { ...production, name: 'shop-staging', services: { web } };
 
 test("a refresh says whether the copy's site still answers", () =>
   withShop(production, async (shop) => {
-    await shop.succeeds('deploy --yes', staging);
+    await shop.succeeds('deploy --yes --confirm shop-staging', staging);
     const annotations = { 'shoal.dev/copied-from': 'shop' };
     const namespace = get(shop.cluster.state(), 'core/namespaces//shop-staging');
     await shop.cluster.client.patch(namespace, { metadata: { annotations } });
