@@ -52,15 +52,6 @@ export interface Recipe extends Pick<Artefact, 'plan' | 'canary' | 'mutant'> {
 
 const root = findRoot();
 
-/** Reads an artefact. Throws `BadInput` where it is none. */
-export function readArtefact(path: string): Artefact {
-  const { recorded } = readRecipe(path);
-  if (recorded === null) {
-    throw new BadInput(`${path} is a plan, not a saved run; create one with \`sim run --plan FILE --save FILE\``);
-  }
-  return recorded;
-}
-
 /** Reads an artefact or a plan. Throws `BadInput` where it is neither. */
 export function readRecipe(path: string): Recipe {
   const value = readJson(path);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readArtefact } from '../../sim/world/artefact.ts';
+import { readRecipe } from '../../sim/world/artefact.ts';
 import type { Artefact } from '../../sim/world/artefact.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-sim-'));
@@ -97,7 +97,7 @@ test('a failure is exit code 1; it is saved, replays bit for bit, and shrinks', 
   const shrunk = sim(`shrink ${file} --out ${least}`);
   assert.is(shrunk.status, 0, shrunk.err);
   assert.match(shrunk.out, /\n  to \d faults?, \d+ users?, \d peers?, in \d+ runs/);
-  assert.ok(readArtefact(least).plan.faults.length < readArtefact(file).plan.faults.length);
+  assert.ok(readRecipe(least).plan.faults.length < readRecipe(file).plan.faults.length);
   const replayed = sim(`replay ${least}`);
   assert.is(replayed.status, 1);
   assert.match(replayed.out, /bit for bit\n$/);
@@ -108,7 +108,7 @@ test('a mutant is in the processes that are told to have it, and in its artefact
   const failed = sim(`run --seed 7 ${flags} --mutant ${mutant} --save ${file}`);
   assert.is(failed.status, 1, failed.out);
   assert.match(failed.out, /FAIL  promises-are-durable: /);
-  assert.is(readArtefact(file).mutant, mutant);
+  assert.is(readRecipe(file).mutant, mutant);
   const again = sim(`replay ${file}`);
   assert.is(again.status, 1);
   assert.match(again.out, /bit for bit\n$/);
@@ -136,7 +136,7 @@ test('a swarm is exit code 1 if a seed fails, and writes an artefact of each tha
   assert.is(status, 1, out);
   assert.match(out, /\ncommitted-is-durable: 3, seeds 3 4 5\n3 seeds, 3 failed/);
   assert.match(out, /again: sim run --seed 4 --peers 3 .* --canary acknowledge-early --trace/);
-  const saved = readArtefact(join(failures, 'seed-4.json'));
+  const saved = readRecipe(join(failures, 'seed-4.json')).recorded;
   assert.is(saved.plan.seed, 4);
   assert.is(sim(`run --plan ${join(failures, 'seed-4.json')}`).out.trim().split(' ').at(-1), saved.hash);
   const passing = sim(`--seeds 7..8 --jobs 2 ${flags}`);

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import {
-  BadInput, differences, planDigest, provenance, readArtefact, readRecipe, writeArtefact,
+  BadInput, differences, planDigest, provenance, readRecipe, writeArtefact,
 } from '../../sim/world/artefact.ts';
 import type { Artefact } from '../../sim/world/artefact.ts';
 import { manifestText } from '../../sim/cli/campaign.ts';
@@ -59,7 +59,7 @@ function refusal(work: () => unknown): string {
 test('an artefact is read as it was written, with where it came from', () => {
   const file = join(folder, 'deep', 'down', 'artefact.json');
   writeArtefact(file, artefact);
-  assert.equal(readArtefact(file), { ...artefact, ...provenance(), planned: planDigest(artefact.plan) });
+  assert.equal(readRecipe(file).recorded, { ...artefact, ...provenance(), planned: planDigest(artefact.plan) });
   const { commit, lock, node } = provenance();
   assert.match(commit, /^[0-9a-f]{40}\+?$|^v\d/);
   assert.match(lock, /^[0-9a-f]{64}$/);
@@ -97,7 +97,6 @@ test('a bare plan is a recipe, and no artefact', () => {
   assert.equal(readRecipe(file), { plan: small, canary: null, mutant: null, recorded: null, twin: false });
   const ended = { ...artefact, violation: { ...artefact.violation, oracle: 'same-end-state' } };
   assert.ok(readRecipe(written('twin.json', ended)).twin, 'what failed beside a twin is replayed beside one');
-  assert.match(refusal(() => readArtefact(file)), /is a plan, not a saved run/);
 });
 
 const without = (name: string): object => Object.fromEntries(

@@ -6,14 +6,14 @@
 
 import { isIngressService } from '../../../cluster/objects/network/ingress.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
-import { headlessLabel, keyOf, resources } from '../../../cluster/objects/objects.ts';
+import { headlessLabel } from '../../../cluster/objects/objects.ts';
 import { allPortsAnnotation, handoverAnnotation, localFallbackAnnotation, sourceRangesOf } from '../../../cluster/objects/network/service-annotations.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/network/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { isIpv6Range } from '../../../cluster/objects/values/ipv6.ts';
 import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
-import { get, list } from '../../../cluster/state/query.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { candidatesOf, choose } from './backends.ts';
@@ -24,12 +24,6 @@ import type { Viewpoint } from './viewpoint.ts';
 const otherProxyLabel = 'service.kubernetes.io/service-proxy-name';
 
 const noNode: Viewpoint = { node: '', zone: undefined, down: new Map() };
-
-export function routesFor(state: State, from: Viewpoint = noNode): readonly Route[] {
-  return list<Service>(state, resources.services).flatMap((service) =>
-    routesOf(state, keyOf(resources.services, service), from),
-  );
-}
 
 /** What was made last of each: machines of one process, as in a simulation, come to the same. */
 const made = new WeakMap<Service, Made>();

@@ -2,7 +2,6 @@
 // What always holds: any other image is refused with words that say what can be run, and what is needed for
 // the rest.
 
-import { accessSync, constants, statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import type { ContainerSpec } from '../../../cluster/ports.ts';
 
@@ -44,24 +43,8 @@ export function commandLine(spec: ContainerSpec, builtins: Builtins): readonly s
   return [builtin.path, ...builtin.args, ...(spec.args.length > 0 ? spec.args : builtin.defaultArgs ?? [])];
 }
 
-/** The program's absolute path, found as a shell would in this PATH; null where there is none. */
-export function findProgram(
-  name: string, path: string, workingDir: string, onHost: (path: string) => string = (same) => same,
-): string | null {
-  return programPaths(name, path, workingDir).find((candidate) => isProgram(onHost(candidate))) ?? null;
-}
-
 /** Where a shell would look for the program, in order. */
 export function programPaths(name: string, path: string, workingDir: string): string[] {
   return name.includes('/') ? [isAbsolute(name) ? name : join(workingDir, name)]
     : path.split(':').map((place) => join(isAbsolute(place) ? place : join(workingDir, place), name));
-}
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }

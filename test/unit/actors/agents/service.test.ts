@@ -6,7 +6,7 @@ import type { EndpointSlice, Service } from '../../../../cluster/objects/types.t
 import { keyOf, resources } from '../../../../cluster/objects/objects.ts';
 import { concernsOf } from '../../../../cluster/state/concerns.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
-import { routesFor } from '../../../../actors/agents/service/routes.ts';
+import { routesFor } from './all-routes.ts';
 import { createServiceActor } from '../../../../actors/agents/service/machine.ts';
 import { addNode, create, createWorld, kubelet, patch, remove } from '../leader/leader-world.ts';
 import type { World } from '../leader/leader-world.ts';

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
-import { routesFor } from '../../../../../actors/agents/service/routes.ts';
+import { routesFor } from '../../agents/all-routes.ts';
 import { subnetProblems } from '../../../../../actors/member/status/network/subnet-problems.ts';
 import { formatSubnet } from '../../../../../cluster/objects/values/ipv4.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';

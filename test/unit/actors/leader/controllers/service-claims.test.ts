@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { deniedClient } from '../../../../../actors/agents/dns/egress.ts';
 import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
-import { routesFor } from '../../../../../actors/agents/service/routes.ts';
+import { routesFor } from '../../agents/all-routes.ts';
 import { settingProblems } from '../../../../../actors/member/status/network/setting-problems.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import { list } from '../../../../../cluster/state/query.ts';

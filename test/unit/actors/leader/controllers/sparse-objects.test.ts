@@ -8,7 +8,7 @@ import { parse } from 'yaml';
 import { podHostsFile, podResolvConf } from '../../../../../actors/agents/dns/pod-files.ts';
 import { lookup } from '../../../../../actors/agents/dns/zone.ts';
 import { networkPlan } from '../../../../../actors/agents/podnetwork/plan.ts';
-import { routesFor } from '../../../../../actors/agents/service/routes.ts';
+import { routesFor } from '../../agents/all-routes.ts';
 import { planVolume } from '../../../../../cluster/api/resources/volume-types/list.ts';
 import { resourceByKind } from '../../../../../cluster/api/routing/builtin.ts';
 import { decodeAs } from '../../../../../cluster/api/write/write.ts';
