@@ -77,7 +77,7 @@ export interface PeerStatus {
   readonly certificates?: readonly CertificateStatus[];
   /** Those that Shoal's ingress serves. Absent if there are none. */
   readonly domains?: readonly DomainStatus[];
-  /** Absent in a worker's own status. */
+  /** Absent in a worker's own status, and if computing it has failed. */
   readonly upgrade?: UpgradeStatus | undefined;
   /** Null where nobody counts. */
   readonly network: NetworkStats | null;

@@ -36,7 +36,9 @@ async function readLevel(read: Read, writtenPath: string): Promise<number | unde
   const status = await read('/shoal/v1/status');
   if (status.status === 200) {
     const body: unknown = JSON.parse(status.body);
-    return at(body, 'upgrade') === undefined ? featureLevels.initial : numberAt(body, 'upgrade.level');
+    // A peer also omits `upgrade` if computing it has failed, but only the first release has no `probesPaths` either.
+    const isOfFirstRelease = at(body, 'upgrade') === undefined && at(body, 'probesPaths') === undefined;
+    return isOfFirstRelease ? featureLevels.initial : numberAt(body, 'upgrade.level');
   }
   const namespace = /\/namespaces\/([^/?]+)/.exec(writtenPath)?.[1];
   if (status.status !== 403 || namespace === undefined) return undefined;

@@ -27,8 +27,8 @@ export interface CallBack extends CallBackReply {
 const { ok, warn, fail } = findingsOf('address');
 
 /**
- * Checks that a member can reach this machine. Null if there is nothing to tell: the member is on this machine, doesn't
- * answer.
+ * Checks that a member can reach this machine. Null if there is nothing to tell: the member is on this machine, or
+ * doesn't answer.
  */
 export async function checkReachable(member: string, joiner: Joiner): Promise<Finding | null> {
   const ip = await lookup(hostOf(member), 4).then(

@@ -42,6 +42,7 @@ test("the level comes from the status, or from a colleague's namespace", async (
   for (const [answers, isRefused] of [
     [{ [status]: { upgrade: { level: 11 } } }, false],
     [{ [status]: { name: 'a peer of 0.1.0' } }, true],
+    [{ [status]: { probesPaths: true } }, false],
     [{ [status]: 403, '/shoal/v1/deploy/shop': { level: 10 } }, true],
     [{ [status]: 403, '/shoal/v1/deploy/shop': { level: 12 } }, false],
     [{ [status]: 403, '/shoal/v1/deploy/shop': 403 }, false],
