@@ -109,7 +109,7 @@ test('every message that only members may send is refused, on every channel', ()
     { kind: 'repair', message: { type: 'pull', id: 1, first: 1 } },
     { kind: 'repair', message: { type: 'pull-snapshot', id: 2, index: 0, offset: 0 } },
     { kind: 'forward', ids: [commandId], data: [command] },
-    { kind: 'not-appended', ids: [commandId], reason: '', leader: id },
+    { kind: 'not-appended', ids: [commandId], reason: '', leader: id, code: 'Retry' },
     { kind: 'read', id: 1 },
     { kind: 'read-reply', id: 1, index: 1, leader: id },
     { kind: 'admit', member: { id, name: 'peer-4', addresses: [], voter: true }, asOf: 1_000 },

@@ -3,7 +3,7 @@
 import { backupLimits } from '../../../cluster/limits/backup.ts';
 import { noRepository } from '../../../cluster/objects/records/backups/backup-record.ts';
 import type { BackupOutcome, UnsavedClaim } from '../../../cluster/objects/records/backups/backup-record.ts';
-import { claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { claimText } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type {
   ClaimReference,
   Repository,
@@ -236,28 +236,24 @@ export async function saveContents(client: RawClient, options: SaveOptions): Pro
 function leftOut(claim: PlannedClaim, atStart: BackupPlan, areNamed: boolean): PlannedClaim {
   if (areNamed) return { ...claim, fate: 'excluded', reason: 'it was not named with --claim' };
   if (claim.fate !== 'saved') return claim;
-  const earlier = atStart.claims?.find((each) => each.claim === claim.claim && each.fate !== 'saved');
+  const earlier = atStart.claims.find((each) => each.claim === claim.claim && each.fate !== 'saved');
   return earlier ?? { ...claim, fate: 'excluded', reason: 'it was created during the backup' };
 }
 
 /** A claim that is named is saved even if its annotation excludes it. */
 async function claimsToSave(client: RawClient, plan: BackupPlan, named?: readonly string[]): Promise<PlannedClaim[]> {
-  if (plan.claims !== undefined && named === undefined) return plan.claims.filter(({ fate }) => fate === 'saved');
-  const { volumes, tasks } = await listVolumes(client);
+  if (named === undefined) return plan.claims.filter(({ fate }) => fate === 'saved');
+  const { volumes } = await listVolumes(client);
   const known = volumes.flatMap(({ claim, name, temporary }): PlannedClaim[] =>
     claim === null || temporary ? [] : [{ claim, volume: name, fate: 'saved', reason: '' }],
   );
   known.push(
-    ...(plan.claims ?? []).filter(({ claim, fate }) => fate === 'saved' && !known.some((each) => each.claim === claim)),
+    ...plan.claims.filter(({ claim, fate }) => fate === 'saved' && !known.some((each) => each.claim === claim)),
   );
-  const unknown = named?.find((claim) => !known.some((each) => each.claim === claim));
+  const unknown = named.find((claim) => !known.some((each) => each.claim === claim));
   if (unknown !== undefined)
     throw new Error(`there is no bound local or replicated claim ${unknown}; \`shoal volume\` lists them`);
-  if (named !== undefined) return known.filter(({ claim }) => named.includes(claim));
-  const restoring = tasks
-    .filter((task) => task.action === 'restore' && !isFinished(task))
-    .map(({ claim }) => claimText(claim));
-  return known.filter(({ claim }) => !restoring.includes(claim));
+  return known.filter(({ claim }) => named.includes(claim));
 }
 
 /** What a schedule's result says of a backup besides its outcome. */

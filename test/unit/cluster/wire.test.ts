@@ -110,8 +110,8 @@ const samples: readonly PeerMessage[] = [
   { kind: 'repair', message: { type: 'preparing', id: 1 } },
   { kind: 'forward', ids, data: [bytes(1), bytes(2, 2), bytes(), bytes(3)] },
   { kind: 'forward', ids: [], data: [] },
-  { kind: 'not-appended', ids, reason: 'not the leader', leader: bob },
-  { kind: 'not-appended', ids: [], reason: 'no leader', leader: null },
+  { kind: 'not-appended', ids, reason: 'not the leader', leader: bob, code: 'Retry' },
+  { kind: 'not-appended', ids: [], reason: 'full', leader: null, code: 'StateFull' },
   { kind: 'read', id: 77 },
   { kind: 'read-reply', id: 77, index: index(12), leader: alice },
   { kind: 'read-reply', id: 77, index: null, leader: null },
@@ -257,7 +257,7 @@ test('a key __proto__ stays a plain property', () => {
 });
 
 test('texts for people and address lists are cut to what the guard lets in', () => {
-  const long = encodeMessage({ kind: 'not-appended', ids: [], reason: 'x'.repeat(9_999), leader: null });
+  const long = encodeMessage({ kind: 'not-appended', ids: [], reason: 'x'.repeat(9_999), leader: null, code: 'Retry' });
   const back = decodeMessage(long);
   assert.ok('kind' in back && back.kind === 'not-appended' && back.reason.length === limits.reasonLengthMax);
   const addresses = [...Array.from({ length: 20 }, (_, i) => `h${i}:1`), 'y'.repeat(300)];

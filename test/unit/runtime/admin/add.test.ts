@@ -216,8 +216,8 @@ test('a member is healthy if it is alive, ready, caught up and runs the new vers
     quorum: true,
     members,
     problems: [
-      { reason: 'NotReady', message: 'ab is not ready.' },
-      { reason: 'Pressure', message: 'a reports' },
+      { reason: 'NotReady', subject: 'node/ab', message: 'ab is not ready.' },
+      { reason: 'Pressure', subject: 'node/a', message: 'a reports' },
     ],
   };
   assert.equal(

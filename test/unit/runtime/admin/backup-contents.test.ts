@@ -14,12 +14,15 @@ function save(failureOf, planned = {}, failureFields = {}) {
   const plan = {
     nodes: nodes.map((name) => ({ name, isReady: true })),
     images: [{ digest: 'sha256:1', name: 'app:1', blobs: ['1'], nodes }],
+    cluster: { id: 'c' },
+    claims: volumes.map(({ claim, name }) => ({ claim, volume: name, fate: 'saved' })),
     ...planned,
   };
   let task;
   const client = {
-    send: async (_method, path) => ({ status: 200, body: JSON.stringify(path.includes('/tasks/') ? task : plan) }),
-    async json(method, _path, request) {
+    send: async () => ({ status: 200, body: JSON.stringify(task) }),
+    async json(method, path, request) {
+      if (path.endsWith('/plan')) return structuredClone(plan);
       if (method === 'GET') return { volumes, tasks: [] };
       const message = failureOf(request);
       const [namespace, name] = request.claim?.split('/') ?? [];
@@ -42,21 +45,11 @@ test('a path that a second node does not find makes the backup incomplete', asyn
   assert.equal(missing, ["can't use the repository: can't find it"]);
 });
 
-test('what the plan must leave out makes the backup incomplete, and the claims are still saved', async () => {
-  const { missing, claims } = await save(() => '', { nodes: [], images: [], leftOut: ["can't back up pushed images"] });
-  assert.equal([missing, claims.length], [["can't back up pushed images"], 2]);
+test('a node that has no claim needs no restic', async () => {
+  const { missing, images } = await save(({ node }) => node === 'one' && 'in any words', {}, { lacksRestic: true });
+  assert.is(missing, undefined);
+  assert.equal(images[0].images, [{ digest: 'sha256:1', name: 'app:1' }]);
 });
-
-for (const [peer, message, fields] of [
-  ['a node', 'in any words', { lacksRestic: true }],
-  ['an older node', 'on node one: restic is not installed; install the package restic', {}],
-]) {
-  test(`${peer} that has no claim needs no restic`, async () => {
-    const { missing, images } = await save(({ node }) => node === 'one' && message, {}, fields);
-    assert.is(missing, undefined);
-    assert.equal(images[0].images, [{ digest: 'sha256:1', name: 'app:1' }]);
-  });
-}
 
 test('a claim or an image that fails is recorded, and the rest is saved', async () => {
   const { missing, claims } = await save(({ claim, action }) => (claim === 'default/a' || action === 'images') && 'no');

@@ -162,7 +162,7 @@ test('a restore goes neither over nor beside a running cluster, and keeps its se
 
 test('without a quorum, stopped peers are started before running ones are restarted', () => {
   const running = machine('10.0.0.1', { name: 'a' });
-  const status = { quorum: false, members: [{ name: 'a', liveness: 'alive' }] };
+  const status = { quorum: false, members: [{ name: 'a', liveness: 'alive' }], problems: [] };
   const rank = (survey) => rankOf(survey, { peer: 'restart' }, status);
   assert.ok(rank({ ...running, isServing: false }) < rank(running));
 });

@@ -116,6 +116,7 @@ function command(world, words) {
     name: 'a',
     quorum: true,
     survives: 0,
+    problems: [],
     members: withRole(world, 'member').map(({ name, running, isDown, witness }, index) => ({
       name,
       witness,

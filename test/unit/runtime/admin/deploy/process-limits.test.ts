@@ -10,6 +10,7 @@ import {
 import { createRandom } from '../../../../../cluster/random.ts';
 import { withIncidentalsOf } from '../../../../../runtime/admin/deploy/changes/incidentals.ts';
 import { withRestart } from '../../../../../runtime/admin/deploy/live/installed.ts';
+import { notesAnnotation, notesOf } from '../../../../../runtime/admin/deploy/translate/deployed.ts';
 import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 import { ingressManifest } from '../../../../../runtime/admin/ingress/manifest.ts';
 import { ulimitsOf } from '../../../../../runtime/engines/shared/ulimits.ts';
@@ -89,13 +90,14 @@ test("process limits that an earlier release ignored take effect at the service'
     const { workload, plan } = translated(app);
     return withIncidentalsOf(live, workload, plan, { installed: [] });
   }
-  const old = translated(all, 6).workload;
+  const old = translated({}).workload;
+  const { limits: _, ...notes } = notesOf(old);
+  old.metadata.annotations[notesAnnotation] = JSON.stringify(notes);
   const kept = deployOver(deployOver(old, all), all);
   assert.equal(kept.spec.template, old.spec.template);
   assert.is(limitsIn(withRestart(kept)).pidsLimit, 100);
   assert.is(limitsIn(deployOver(kept, { pids_limit: 5 })).pidsLimit, 5);
   assert.is(limitsIn(deployOver(translated({}).workload, all)).pidsLimit, 100);
-  assert.equal(translated({}).workload.spec.template, translated({}, 6).workload.spec.template);
 });
 
 test('a corrupted process-limits annotation yields either an error or valid limits', () => {

@@ -221,7 +221,7 @@ test("every spelling of a service's name resolves, except a domain of the projec
   };
   const aliases = (isPortable) =>
     translated(services, { isPortable }).plan.units[0].network.map(
-      ({ metadata }) => metadata.annotations['shoal.dev/dns-alias'],
+      ({ metadata }) => metadata.annotations?.['shoal.dev/dns-alias'],
     );
   assert.equal(aliases(false), ['my_app,my.app', undefined, '2fa']);
   assert.equal(aliases(true), ['my_app', undefined, undefined]);
