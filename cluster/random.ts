@@ -41,6 +41,9 @@ export function fromU32(u32: () => number): Random {
   };
 }
 
+/** A uniform number above 0 and below 1. */
+export const uniform = (random: Random): number => (random.u32() + 0.5) / 2 ** 32;
+
 /** Draws one of the items, of which there must be some. */
 export const oneOf = <T>(items: readonly T[], random: Random): T => items[random.below(items.length)] as T;
 

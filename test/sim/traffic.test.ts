@@ -71,7 +71,7 @@ test('a pod that ends fails what it holds, unless a preStop delay lets it finish
 test('pods share a node by their requests, within their limits', async () => {
   const sized = (name, resources) => [workload(name, 1, on('node-1'), { container: { resources } }), service(name)];
   const { traffic } = await runScenario({
-    duration: '20s',
+    duration: '120s',
     nodes: [{ count: 1, cpu: 2 }],
     manifests: [
       ...sized('large', { requests: { cpu: '600m' } }),
@@ -83,10 +83,12 @@ test('pods share a node by their requests, within their limits', async () => {
       applications: [{ app: '*', time: '10ms', cpuTime: '10ms', queue: 0 }],
     },
   });
-  const served = Object.fromEntries(
-    traffic.clients.map(({ name, timeline }) => [name, Math.round(timeline.at(-1).succeeded)]),
-  );
-  assert.equal(served, { large: 120, small: 40, capped: 40 });
+  const shares = { large: 120, small: 40, capped: 40 };
+  for (const { name, timeline } of traffic.clients) {
+    // The first seconds also fill the pod's places.
+    const served = timeline.slice(-100).reduce((sum, { succeeded }) => sum + succeeded, 0);
+    between(`the rate of ${name}`, served / 100 / shares[name], 0.95, 1.05);
+  }
 });
 
 test('the cause of an outage is sought in the Services that are called', async () => {
@@ -125,13 +127,22 @@ for (const [name, symptom] of Object.entries({
 
 test('the highest load is the one that a formula gives', async () => {
   // An M/M/1/1 queue refuses a tenth of its requests at a ninth of its service rate.
-  const small = { duration: '5s', nodes: [{ count: 1 }], manifests: [workload('web', 1), service('web')] };
+  const small = { duration: '20s', nodes: [{ count: 1 }], manifests: [workload('web', 1), service('web')] };
   const expect = [{ client: 'web', minSuccess: '90%' }];
-  const found = await findCapacity(scenario({ rate: 20 }, { concurrency: 1, queue: 0 }, { ...small, expect }), {
-    seeds: [1, 2],
-  });
-  between('the rate', found.rates.web, 100 / 9 / 1.03, 100 / 9);
+  const found = await findCapacity(
+    scenario({ rate: 2_000 }, { time: '0.1ms', concurrency: 1, queue: 0 }, { ...small, expect }),
+    { seeds: [1, 2] },
+  );
+  between('the rate', found.rates.web, 10_000 / 9 / 1.05, (10_000 / 9) * 1.02);
   assert.is(found.failure.result.passed, false);
+});
+
+test('a burst starts a retry storm without any fault, also while the cluster is at rest', async () => {
+  const one = { manifests: [workload('web', 1), service('web')], nodes: [{ count: 1 }], duration: '10m' };
+  const at = (rate) => clientOf({ rate, timeout: '500ms', retries: 3 }, { time: '20ms', concurrency: 1 }, one);
+  assert.is((await at(40)).staysDown.loop, 'retries');
+  const { success, recoverySeconds } = await at(25);
+  assert.equal({ isWell: success > 0.999, recoverySeconds }, { isWell: true, recoverySeconds: 0 });
 });
 
 test('the same seed gives the same result, and every output has the clients, with names as text', async () => {

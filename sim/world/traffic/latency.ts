@@ -1,5 +1,8 @@
 // Latencies as gamma distributions, known by their mean and variance, and a histogram that they add up in.
 
+import { uniform } from '../../../cluster/random.ts';
+import type { Random } from '../../../cluster/random.ts';
+
 export interface Moments {
   readonly mean: number;
   readonly variance: number;
@@ -50,8 +53,8 @@ function latencyAt(latency: Moments, z: number): number {
   return latency.mean * Math.max(0, 1 - 1 / (9 * shape) + z / (3 * Math.sqrt(shape))) ** 3;
 }
 
-export const drawLatency = (latency: Moments, uniform: () => number): number =>
-  latencyAt(latency, Math.sqrt(-2 * Math.log(uniform())) * Math.cos(2 * Math.PI * uniform()));
+export const drawLatency = (latency: Moments, random: Random): number =>
+  latencyAt(latency, Math.sqrt(-2 * Math.log(uniform(random))) * Math.cos(2 * Math.PI * uniform(random)));
 
 /** Beyond this many standard deviations, nothing happens. */
 const scoreMax = 6;

@@ -1,5 +1,7 @@
 // Moves requests from clients through programs and the Services that those call, a step at a time.
 
+import type { Random } from '../../../cluster/random.ts';
+import { sum } from '../../../cluster/sum.ts';
 import type { Caller, Destination, Spread } from './caller.ts';
 import { availableCores } from './cpu.ts';
 import { plus } from './latency.ts';
@@ -29,6 +31,8 @@ export interface Application {
 export interface Model {
   readonly clients: readonly Client[];
   readonly applications: readonly Application[];
+  /** Draws the queues' arrivals and completions. */
+  readonly random: Random;
   coresOf(node: string): number;
 }
 
@@ -36,21 +40,31 @@ export interface Model {
 const coresMin = 0.001;
 
 /** In a steady state, one step can stand for several equal ones: it is counted `times` over. */
-export function stepModel({ clients, applications, coresOf }: Model, nowMs: number, ms: number, times = 1): void {
+export function stepModel(
+  { clients, applications, random, coresOf }: Model,
+  nowMs: number,
+  ms: number,
+  times = 1,
+): void {
   const programs = applications.flatMap(({ servers, calls }) => {
     const outlook = calls.map(({ caller }) => caller.outlook).reduce(inSequence, noCalls);
     return [...servers].map((server) => ({ server, outlook }));
   });
-  for (const { server } of programs) server.arrivals = 0;
+  for (const { server } of programs) {
+    server.arrivals = 0;
+    server.pacedArrivals = 0;
+  }
 
   for (const client of clients) client.caller.send(nowMs, ms, client.rateAt(nowMs) * ms, client.spread(), times);
   for (const { servers, calls } of applications) {
     // A call is made only if those before it succeeded.
     let requests = [...servers].reduce((sum, { throughput }) => sum + throughput * ms, 0);
+    const pacedShare = saturatedShare([...servers]);
     for (const { caller, spreadFrom } of calls) {
       // Idle programs count a little, so that their calls' outlook stays current.
       const spread = blend([...servers].map(({ node, throughput }) => [spreadFrom(node), throughput + 1e-12]));
       caller.send(nowMs, ms, requests, spread, times);
+      for (const [to, share] of spread) if (typeof to !== 'string') to.pacedArrivals += requests * pacedShare * share;
       requests *= caller.outlook.success;
     }
   }
@@ -58,10 +72,16 @@ export function stepModel({ clients, applications, coresOf }: Model, nowMs: numb
     const claims = onNode.map(({ server, outlook }) => server.claim(nowMs, ms, outlook));
     const cores = availableCores(coresOf(node), claims);
     onNode.forEach(({ server, outlook }, i) =>
-      server.step(nowMs, ms, outlook, Math.max(coresMin, cores[i] ?? 0), times),
+      server.step(nowMs, ms, outlook, Math.max(coresMin, cores[i] ?? 0), random, times),
     );
   }
   for (const { caller } of [...clients, ...applications.flatMap(({ calls }) => calls)]) caller.receive(nowMs);
+}
+
+/** The share of their throughput that comes from programs at their limit. */
+function saturatedShare(servers: readonly Server[]): number {
+  const saturated = servers.filter(({ throughput, capacity }) => throughput >= 0.99 * capacity);
+  return sum(saturated.map(({ throughput }) => throughput)) / sum(servers.map(({ throughput }) => throughput)) || 0;
 }
 
 const inSequence = (first: Calls, then: Calls): Calls => ({

@@ -1,10 +1,10 @@
-// One pod's queue, advanced in steps whose cost doesn't depend on the number of requests.
-//
-// Only the mean length is kept. Within a step the queue is taken to be the stationary M/M/c/K queue with that mean
-// (Wang, Tipper and Banerjee's pointwise stationary fluid flow approximation). That is exact under a steady load, and
-// becomes a plain fluid under overload.
+// One pod's M/M/c/K queue. Where a burst could matter, its arrivals and completions are drawn. Elsewhere, only its mean
+// length is computed. Either way, a step has a bounded cost at any rate.
 
+import type { Random } from '../../../cluster/random.ts';
+import { advanceDrawn } from './drawn-queue.ts';
 import type { Moments } from './latency.ts';
+import { advanceMean, isNeverSaturated } from './mean-queue.ts';
 
 export interface Station {
   /** Requests served at once. A fraction, if the CPU allows fewer than the program would take. */
@@ -15,8 +15,11 @@ export interface Station {
 }
 
 export interface Queue {
-  /** Mean number of requests held. */
+  /** Requests held: a drawn number, or else the mean. */
   readonly length: number;
+  readonly isDrawn: boolean;
+  /** What it would hold beyond its servers without any bursts. */
+  readonly backlog: number;
   /** The variance of the number that wait. A backlog that has just built up is far narrower than a stationary one. */
   readonly variance: number;
   /** The logarithm of the utilization at which a stationary queue has that length. */
@@ -30,99 +33,27 @@ export interface QueueStep extends Queue {
   readonly waiting: number;
   readonly wait: Moments;
   readonly serviceMs: number;
+  /** Without bursts, since the queues that these requests call draw their own. */
   readonly served: number;
 }
 
-const levelMax = 40;
-const bisections = 36;
-const tolerance = 1e-7;
+export const emptyQueue: Queue = { length: 0, isDrawn: false, backlog: 0, variance: 0, level: 0 };
 
-export const emptyQueue: Queue = { length: 0, variance: 0, level: -levelMax };
+/** A step with more arrivals and completions than this draws them in batches. */
+const eventsMax = 400;
+/** A batch may be this share of the queue's places, and of the length that its bursts reach. */
+const batchShareMax = 0.15;
 
-export function advanceQueue(before: Queue, station: Station, arrivals: number, ms: number): QueueStep {
+/** `arrivals` is the mean number in this step. */
+export function advanceQueue(before: Queue, station: Station, arrivals: number, ms: number, random: Random): QueueStep {
   const { servers, places, serviceMs } = station;
   const most = (servers * ms) / serviceMs;
-  const now = solve(before, station, arrivals, most);
-  const admitted = arrivals * (1 - now.full);
-  const served = Math.min(most * now.utilization, before.length + admitted);
-  const ahead = geometric(now.level, Math.max(1, places - Math.ceil(servers)));
-  const variance = Math.min(ahead.variance, before.variance + admitted + served);
-  const gapMs = serviceMs / servers;
-  return {
-    length: before.length + admitted - served,
-    variance,
-    level: now.level,
-    refused: now.full,
-    waiting: now.full < 1 ? Math.max(0, now.saturated - now.full) / (1 - now.full) : 1,
-    wait: { mean: (ahead.mean + 1) * gapMs, variance: (variance + ahead.mean + 1) * gapMs ** 2 },
-    // With a fraction of a server, the requests in service slow each other down.
-    serviceMs: serviceMs * (1 + ((Math.ceil(servers) - servers) * now.saturated) / (servers * now.utilization)),
-    served,
-  };
+  const events = arrivals + Math.min(most, arrivals + before.length);
+  const batch = Math.ceil(Math.sqrt(events / eventsMax));
+  // Far from full load, a queue this fast forgets a burst within the step.
+  const burstLength = Math.min(places, 1 / Math.abs(Math.log(arrivals / most)));
+  const isTooFast = batch > 1 && batch > batchShareMax * burstLength;
+  if (events === 0 || isTooFast || isNeverSaturated((arrivals * serviceMs) / ms, Math.ceil(servers)))
+    return advanceMean(before, station, arrivals, ms);
+  return advanceDrawn(before, station, { arrivals, ms, batch }, random);
 }
-
-/** An implicit Euler step, which is stable however many requests it spans. */
-function solve({ length, level }: Queue, station: Station, arrivals: number, most: number): Stationary {
-  const excess = (at: Stationary): number => at.length - length - arrivals * (1 - at.full) + most * at.utilization;
-  for (const guess of [level, Math.max(-levelMax, Math.log(arrivals / most))]) {
-    const at = stationary(station, guess);
-    if (Math.abs(excess(at)) <= tolerance * (length + arrivals + 1e-3)) return at;
-  }
-  // A long queue is very sensitive near a utilization of 1, so the search is finest there.
-  const scale = station.places;
-  let high = Math.asinh(levelMax * scale);
-  let low = -high;
-  for (let i = 0; i < bisections; i++) {
-    const middle = (low + high) / 2;
-    if (excess(stationary(station, Math.sinh(middle) / scale)) > 0) high = middle;
-    else low = middle;
-  }
-  return stationary(station, Math.sinh(low) / scale);
-}
-
-interface Stationary {
-  readonly level: number;
-  readonly length: number;
-  /** The chance that every server is busy, and that every place is taken. */
-  readonly saturated: number;
-  readonly full: number;
-  readonly utilization: number;
-}
-
-function stationary({ servers, places }: Station, level: number): Stationary {
-  const offered = Math.exp(level) * servers;
-  const slots = Math.ceil(servers);
-  if (offered + 7 * Math.sqrt(offered) + 7 < slots) {
-    return { level, length: offered, saturated: 0, full: 0, utilization: offered / servers };
-  }
-  // The states in which every server is busy weigh 1 together. The sum over the others ends when its terms vanish.
-  const states = places - slots + 1;
-  let weight = firstShare(level, states) * Math.exp(-level);
-  let total = 1;
-  let busy = 0;
-  for (let n = slots - 1; n >= 0 && weight > total * 1e-12; n--) {
-    total += weight;
-    busy += n * weight;
-    weight *= n / offered;
-  }
-  return {
-    level,
-    length: (busy + slots + geometric(level, states).mean) / total,
-    saturated: 1 / total,
-    full: firstShare(-level, states) / total,
-    utilization: (busy / servers + 1) / total,
-  };
-}
-
-/** Of the numbers from 0 to `states - 1`, each `exp(level)` times as likely as the one before. */
-function geometric(level: number, states: number): Moments {
-  const flat = (states ** 2 - 1) / 12;
-  if (Math.abs(level * states) < 1e-2) return { mean: (states - 1) / 2 + level * flat, variance: flat };
-  return {
-    mean: 1 / Math.expm1(-level) - states / Math.expm1(-level * states),
-    variance: Math.max(0, (0.5 / Math.sinh(level / 2)) ** 2 - ((0.5 * states) / Math.sinh((level * states) / 2)) ** 2),
-  };
-}
-
-const firstShare = (level: number, states: number): number =>
-  level === 0 ? 1 / states : Math.expm1(level) / Math.expm1(level * states);

@@ -1,8 +1,10 @@
 // The program in one container: what its requests cost, how it warms up, and how it answers under its present load.
 
+import type { Random } from '../../../cluster/random.ts';
 import type { CpuClaim } from './cpu.ts';
 import { exponential, instant, plus } from './latency.ts';
 import type { Moments } from './latency.ts';
+import { advanceMean } from './mean-queue.ts';
 import { advanceQueue, emptyQueue } from './queue.ts';
 import type { Queue } from './queue.ts';
 
@@ -46,8 +48,10 @@ export class Server {
   /** A fault multiplies the time of its requests, and the share of them that succeed, by these. */
   slowdown = 1;
   success = 1;
-  /** Requests that arrive in this step. */
+  /** The mean number of requests that arrive in this step. */
   arrivals = 0;
+  /** Those of them from callers that have no thread free. Each waits for an earlier answer, so they make no bursts. */
+  pacedArrivals = 0;
   /** Requests a millisecond that it served in the last step, and that it could have served. */
   throughput = 0;
   capacity = 0;
@@ -70,13 +74,17 @@ export class Server {
     return { weight: this.cpu.weight, limit: this.cpu.limit, demand: baseCores + requests * cpuMs };
   }
 
-  step(nowMs: number, ms: number, calls: Calls, cores: number, times = 1): void {
+  step(nowMs: number, ms: number, calls: Calls, cores: number, random: Random, times = 1): void {
     const { concurrency, queue } = this.program;
     const { cpuMs, timeMs, baseCores } = this.costs(nowMs);
     const serviceMs = timeMs + calls.meanMs;
     // Background threads and requests share a shortage evenly.
     const servers = Math.min(concurrency, (Math.max(cores - baseCores, cores / 2) * serviceMs) / cpuMs);
-    const next = advanceQueue(this.queue, { servers, places: concurrency + queue, serviceMs }, this.arrivals, ms);
+    const station = { servers, places: concurrency + queue, serviceMs };
+    const next =
+      this.pacedArrivals > this.arrivals / 2
+        ? advanceMean(this.queue, station, this.arrivals, ms)
+        : advanceQueue(this.queue, station, this.arrivals, ms, random);
     this.queue = next;
     this.throughput = next.served / ms;
     this.capacity = servers / serviceMs;

@@ -3,7 +3,7 @@
 
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import type { ProbeRequest } from '../../../../cluster/ports/probes.ts';
-import { createRandom, hash32, hashText } from '../../../../cluster/random.ts';
+import { createRandom, hash32, hashText, uniform } from '../../../../cluster/random.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { BadInput } from '../../../world/artefact.ts';
 import { Caller } from '../../../world/traffic/caller.ts';
@@ -96,7 +96,7 @@ export function startFlow(
       },
     };
   });
-  const model = { clients, applications: applications.all, coresOf: (node: string) => cores.get(node) ?? 0 };
+  const model = { clients, applications: applications.all, random, coresOf: (node: string) => cores.get(node) ?? 0 };
 
   function stepTo(elapsedMs: number): void {
     const ticks = Math.floor((elapsedMs - steppedMs) / tickMs);
@@ -120,17 +120,23 @@ export function startFlow(
     return answer.refused + answer.waiting * (1 - within(answer.wait, timeoutMs).share) > negligible;
   }
 
-  /** Whether the next steps would repeat the last one. */
+  /** Whether the next steps would repeat the last one, but for bursts that fail nothing. */
   function isSteady(): boolean {
     const instances = [...applications.instances.values()];
     const before = lastLevels;
-    lastLevels = instances.flatMap(({ server }) => [server.queue.length, server.throughput]);
+    lastLevels = instances.flatMap(({ server: { queue, throughput } }) => [
+      queue.isDrawn ? queue.backlog : queue.length,
+      throughput,
+    ]);
     return (
       lastLevels.every((level, i) => Math.abs(level - (before[i] ?? Infinity)) <= negligible * (level + negligible)) &&
       links.every(({ caller: { counts } }) => counts.requests - counts.succeeded - counts.failed < 1) &&
       !instances.some(mayFailProbe)
     );
   }
+
+  /** One step then can't stand for several. */
+  const hasBursts = (): boolean => applications.instances.values().some(({ server }) => server.queue.isDrawn);
 
   function degrade({ server, podKey }: Instance): void {
     const pod = cluster.degraded.size === 0 ? null : get<Pod>(cluster.state(), podKey);
@@ -177,7 +183,7 @@ export function startFlow(
   function tick(elapsedMs: number): void {
     const isWholeSecond = elapsedMs % refreshMs === 0;
     if (rateChangeTicks.has(elapsedMs / tickMs)) rest.wake();
-    if (isWholeSecond || !rest.isResting()) stepTo(elapsedMs);
+    if (isWholeSecond || !rest.isResting() || hasBursts()) stepTo(elapsedMs);
     if (isWholeSecond && !isSteady()) rest.wake();
     if (isWholeSecond && !rest.isResting()) {
       for (const node of cores.keys()) changedNodes.add(node);
@@ -193,8 +199,9 @@ export function startFlow(
     const { application } = instance;
     probeTimeoutsMs.set(application, Math.min(timeoutMs, probeTimeoutsMs.get(application) ?? Infinity));
     const { refused, waiting, wait } = instance.server.answer;
-    const draw = (): number => (random.u32() + 0.5) / 2 ** 32;
-    const waitMs = draw() < refused ? Infinity : draw() < waiting ? drawLatency(wait, draw) : 0;
+    const isRefused = uniform(random) < refused;
+    const queuedMs = uniform(random) < waiting ? drawLatency(wait, random) : 0;
+    const waitMs = isRefused ? Infinity : queuedMs;
     if (waitMs >= timeoutMs) applications.failedProbe(instance);
     return waitMs;
   }

@@ -101,7 +101,7 @@ export function startTraffic(cluster: Cluster, traffic: Traffic, durationMs: num
     const trigger = triggerOf(client, faults, endSeconds);
     const usual = timeline.filter(({ at }) => at <= trigger.from);
     const well = Math.max(wellMin, Math.min(wellMax, (usual.length > 0 ? successOf(usual) : 1) - 0.01));
-    const wellFrom = Math.max(trigger.to, timeline.findLast((each) => successOf([each]) < well)?.at ?? 0);
+    const wellFrom = endOfShortfall(timeline, trigger.to, well);
     const recovered = endSeconds - wellFrom >= Math.min(wellSeconds, (endSeconds - trigger.to) / 2);
     const percentile = (share: number): number | null => {
       const ms = caller.latencies.quantileMs(share);
@@ -169,6 +169,26 @@ function triggerOf({ spec }: LoadedClient, faults: readonly FaultResult[], endSe
   const last = rates.findLastIndex(({ perSecond }) => perSecond === most);
   const from = toSeconds(rates[last]?.atMs ?? 0);
   return { from, to: over({ from, to: toSeconds(rates[last + 1]?.atMs ?? Infinity) }) };
+}
+
+/**
+ * The earliest time from which the share of successes stays at `well` on average. A brief burst long after the trigger
+ * thus doesn't count as part of its outage.
+ */
+function endOfShortfall(
+  timeline: readonly (CallCounts & { readonly at: number })[],
+  from: number,
+  well: number,
+): number {
+  let end = from;
+  let surplus = 0;
+  for (const sample of timeline.filter(({ at }) => at > from)) {
+    surplus += successOf([sample]) - well;
+    if (surplus >= 0) continue;
+    end = sample.at;
+    surplus = 0;
+  }
+  return end;
 }
 
 /** Requests that wait for a retry have not succeeded. */
