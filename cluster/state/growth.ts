@@ -67,7 +67,8 @@ function advancesDeletion(op: Op, current: KubeObject | undefined): boolean {
 
 function reserveFor(state: State, { account }: Command, write: Write): Reserve {
   if (write.added > budgetLimits.healingWriteBytesMax || write.resource === resources.events) return reserves.none;
-  return account === undefined ? ownReserve(state, write) : clientReserve(state, write);
+  if (account !== undefined) return clientReserve(state, write);
+  return ownReserve(state, write);
 }
 
 function ownReserve(state: State, { resource, object, current }: Write): Reserve {
