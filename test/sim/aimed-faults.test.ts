@@ -159,14 +159,6 @@ test('only process 1 survives a signal that it does not handle', async () => {
   assert.equal([textsOf(result), exitCode], [['survived'], 143]);
 });
 
-test('a failure that release 0.8.0 saved repeats with its outcomes', async () => {
-  const faults = [{ at: '16.617s', kill: 'node server', for: '1.949s' }];
-  const { output } = await run({ ...asWritten('examples/programs/tickets.yaml'), seed: 2, faults, outcomes: '0.8.0' });
-  const { at, text } = output.lines.find((line) => line.text.includes('VIOLATION'));
-  // The time also depends on the timers of Node's own `fetch`, so it may change with the pinned version of Node.
-  assert.equal([at.toFixed(3), text], ['19.705', 'VIOLATION: ticket 35 was handed out twice']);
-});
-
 test('an aim that cannot work is refused', async () => {
   const aim = { point: 'after write' };
   const cases = [

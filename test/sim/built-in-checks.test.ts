@@ -279,7 +279,7 @@ onLinux(
   },
 );
 
-onLinux('each check can be waived by name, for all workloads or for one, and 0.8.0 has none', async () => {
+onLinux('each check can be waived by name, for all workloads or for one', async () => {
   const manifests = [
     once('aborts', '/app/victim abort'),
     once('leaks', '/app/victim use 60 0', { resources: { limits: { memory: '32Mi' } } }),
@@ -291,8 +291,6 @@ onLinux('each check can be waived by name, for all workloads or for one, and 0.8
   const result = await run(manifests, { faults, waive: ['crashes', 'memory', 'recovery', 'jobs/other'] });
   assert.equal(Object.keys(failuresOf(result)), ['jobs: fails succeeds']);
   assert.equal(outcomesOf(result), { crashes: 'waived', memory: 'waived', recovery: 'waived', jobs: 'violated' });
-  const old = await run(manifests, { faults, outcomes: '0.8.0' });
-  assert.equal([old.passed, old.checks], [true, undefined]);
 });
 
 test('a JavaScript program is checked too, and a scenario without programs is not', async () => {

@@ -106,7 +106,7 @@ function writeToKernel(fd: number, data: ArrayBufferView, position: number): num
       if (written < chunk.length) break;
     }
   } catch (failure) {
-    if (count === 0 || setup.outcomes.followsRelease08) throw failure;
+    if (count === 0) throw failure;
   }
   return count;
 }

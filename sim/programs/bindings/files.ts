@@ -2,7 +2,6 @@
 
 import type * as NodeFs from 'node:fs';
 import { CallFailure } from '../protocol/messages.ts';
-import { random } from './chance.ts';
 import { isKernelFile, syncFile, syncsWrites } from './descriptors.ts';
 import { systemError } from './errors.ts';
 import { absolute, entriesOf, fileOperations, readWhole, statusOf, writeWhole } from './file-operations.ts';
@@ -10,7 +9,7 @@ import { FileRange, simulateFilePipe } from './file-pipe.ts';
 import { binding, builtin, override, patchBuiltin, refusal, replaceBinding } from './internals.ts';
 import type { Members } from './internals.ts';
 import { runJob, takeThread } from './jobs.ts';
-import { after, request, setup, tell } from './kernel.ts';
+import { after, request, tell } from './kernel.ts';
 import { moduleStat } from './modules.ts';
 
 type Operation = (...args: never[]) => unknown;
@@ -136,16 +135,12 @@ function start(name: string, operation: Operation, args: unknown[], done: Callba
       outcome = [error];
     }
   }
-  const usualMs = setup.outcomes.followsRelease08 ? random.between(50, 250) / 1000 : operationMs;
-  if (!writes.includes(name) || !syncsWrites(fd)) return runJob(usualMs, () => done(...outcome), effect);
+  if (!writes.includes(name) || !syncsWrites(fd)) return runJob(operationMs, () => done(...outcome), effect);
   function syncWritten(): void {
     if (outcome[0] !== null) return done(...outcome);
     startSync(name, fd, (error) => (error === null ? done(...outcome) : done(error)));
   }
-  if (!setup.outcomes.followsRelease08) return runJob(usualMs, syncWritten, effect);
-  effect();
-  if (outcome[0] === null) syncWritten();
-  else runJob(usualMs, syncWritten);
+  runJob(operationMs, syncWritten, effect);
 }
 
 function startSync(name: string, fd: number, done: Callback): void {

@@ -1,7 +1,7 @@
 // An HTTP server's `headersTimeout` and `requestTimeout`, which Node's parser would measure in real time.
 
 import { override, replaceBinding } from './internals.ts';
-import { clocks, setup } from './kernel.ts';
+import { clocks } from './kernel.ts';
 
 interface Parser {
   [callback: number]: () => void;
@@ -27,7 +27,6 @@ export function simulateHttpTimeouts(): void {
     const { initialize } = HTTPParser.prototype;
     HTTPParser.prototype.initialize = function (...args) {
       initialize.apply(this, args);
-      if (setup.outcomes.followsRelease08) return;
       const begin = (): void => void requests.set(this, { startMs: clocks.nowMs, previous: this.incoming });
       this[HTTPParser.kOnMessageBegin] = begin;
       begin();

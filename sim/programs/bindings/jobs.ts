@@ -17,7 +17,6 @@ const queued = new Set<Job>();
 const pendingEffects = new Set<() => void>();
 
 function threadCount(): number {
-  if (outcomes.followsRelease08) return Infinity;
   const wanted = Number.parseInt(process.env['UV_THREADPOOL_SIZE'] ?? '4', 10) || 1;
   return wanted < 0 ? threadsMax : Math.min(wanted, threadsMax);
 }

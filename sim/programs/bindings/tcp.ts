@@ -189,7 +189,7 @@ class TCP {
   }
 
   receive(item: Uint8Array | string): void {
-    if (typeof item === 'string' && !setup.outcomes.followsRelease08) {
+    if (typeof item === 'string') {
       if (item !== 'EOF') this.#writeError = item === 'ECONNRESET' && this.#hasReceivedEof ? 'EPIPE' : item;
       // Nothing reads beyond the end, so only a write can meet a later error.
       if (this.#hasReceivedEof) return;
@@ -201,7 +201,7 @@ class TCP {
 
   #reportUnread(): void {
     const hasUnread = this.#inbox[0] instanceof Uint8Array;
-    if (hasUnread === this.#hasUnread || setup.outcomes.followsRelease08 || !handles.has(this.#id)) return;
+    if (hasUnread === this.#hasUnread || !handles.has(this.#id)) return;
     this.#hasUnread = hasUnread;
     tell('hasUnread', this.#id, hasUnread);
   }

@@ -7,7 +7,7 @@ import { codeCache } from './compiled.ts';
 import { override, replaceBinding } from './internals.ts';
 import type { Members } from './internals.ts';
 import { runJob } from './jobs.ts';
-import { report, setup } from './kernel.ts';
+import { report } from './kernel.ts';
 import { awaitRealWork } from './loop.ts';
 
 const quickCryptoMs = 0.2;
@@ -64,7 +64,6 @@ const warnOfOpenSsl = (): void =>
 
 /** About what the job takes on a server's core. A password's hash has its cost in its arguments, after the salt. */
 function cryptoMs(name: string, args: readonly unknown[]): number {
-  if (setup.outcomes.followsRelease08) return 1;
   const product = (start: number, end: number): number =>
     args.slice(start, end).reduce((total: number, each) => total * (typeof each === 'number' ? each : 1), 1);
   if (name === 'ScryptJob') return product(2, 5) / 3_000;

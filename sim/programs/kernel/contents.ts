@@ -4,8 +4,8 @@ import type { Random } from '../../../cluster/random.ts';
 import { programLimits } from '../limits.ts';
 import type { FileChange, LostChange } from './disk-events.ts';
 
-/** What a power cut may leave: what ext4 may with its default options, what POSIX allows, or what release 0.8.0 left. */
-export type FileSystemModel = 'ext4' | 'posix' | '0.8.0';
+/** What a power cut may leave: what ext4 may with its default options, or what POSIX allows. */
+export type FileSystemModel = 'ext4' | 'posix';
 
 /** Orders the changes of a volume. */
 export interface Stamp {
@@ -197,7 +197,7 @@ export class Contents {
     const rest = changes.slice(whole.length);
     const [next] = rest;
     if (next === undefined || fate === 'lost' || whole.length > drawn) return survivors;
-    if (fate === 'torn' || ((journalsData || model === '0.8.0') && rest.some(resizes))) {
+    if (fate === 'torn' || (journalsData && rest.some(resizes))) {
       return survivors.set(next, this.#tear(next, random, model));
     }
     const behind = new Set<number>();

@@ -106,8 +106,7 @@ export function createDisks(kernel: KernelWorld, epochMs: number): Disks {
     const isLasting = (path: string): boolean => path === '/host' || path.startsWith('/layers/');
     for (const each of disks.keys()) if (!isLasting(each) && !machine.storage.files.has(each)) disks.delete(each);
     const isDurable = !root.startsWith('/memory/');
-    const isInMemory = !isDurable && !kernel.outcomes.followsRelease08;
-    const disk = disks.get(root) ?? { ...plainDisk(isDurable, root === '/host'), isInMemory };
+    const disk = disks.get(root) ?? { ...plainDisk(isDurable, root === '/host'), isInMemory: !isDurable };
     disks.set(root, disk);
     return disk;
   }

@@ -52,8 +52,7 @@ export function createFileEvents(
       // A large write comes in chunks, between which no other write may fall.
       const mayContinue = change.bytes === programLimits.chunkBytes;
       // A supervisor charges its own time, and its copy of a shared volume must not go stale within a turn.
-      if (!isSupervisor && !mayContinue && !outcomes.followsRelease08)
-        process.delayAnswer(durationMs(random, outcomes, changeMs));
+      if (!isSupervisor && !mayContinue) process.delayAnswer(durationMs(random, outcomes, changeMs));
       if (!mounts.includes(mount)) return;
       hasChangedVolume = true;
       pass(`after ${change.kind}`, change.path);

@@ -325,7 +325,7 @@ export function createFiles(surroundings: FileSurroundings): ContainerFiles {
       return data;
     },
     write: (fd, data, position) => void write(fd, data, position, false),
-    writeSome: (fd, data, position) => write(fd, data, position, !outcomes.followsRelease08),
+    writeSome: (fd, data, position) => write(fd, data, position, true),
     truncate(fd, size) {
       const file = openFile(fd);
       if (!isWritable(file.flags)) failCall('EINVAL');

@@ -33,10 +33,8 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
     return alias === undefined ? [mount] : [mount, { ...mount, target: namesIn(alias), aliasOf: mount }];
   });
 
-  // Release 0.8 had Node.js transform the types of such commands, which it no longer can.
-  const mayCompile = !kernel.outcomes.followsRelease08 || transformsTypes(spec);
-  const compiler = mayCompile ? compilerCallsFor(file, imageRoot) : undefined;
-  if (compiler === undefined && !kernel.outcomes.followsRelease08 && transformsTypes(spec)) {
+  const compiler = compilerCallsFor(file, imageRoot);
+  if (compiler === undefined && transformsTypes(spec)) {
     plan.report('note', 'has neither tsx nor ts-node installed, so Node.js only stripped its types');
   }
 
@@ -48,7 +46,7 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
       mailbox: new SharedArrayBuffer(programLimits.mailboxBytes),
       seed,
       outcomes: kernel.outcomes,
-      pid: isChild && !kernel.outcomes.followsRelease08 ? childPid : 1,
+      pid: isChild ? childPid : 1,
       wallMs: plan.wallMs(),
       uptimeMs: plan.uptimeMs(),
       file,
@@ -59,7 +57,7 @@ export function startJavaScript(parts: KernelParts, plan: ContainerPlan, file: s
         HOME: '/root',
         HOSTNAME: hostname,
         ...Object.fromEntries(spec.env.map((each) => [each.name, each.value])),
-        ...(!kernel.outcomes.followsRelease08 && sdkVariables),
+        ...sdkVariables,
       },
       cwd,
       imageRoot,

@@ -28,7 +28,7 @@ export class Journal {
   }
 
   add(entry: JournalEntry): void {
-    if (this.#heldBytes > programLimits.dirtyBytesMax && this.#model !== '0.8.0') {
+    if (this.#heldBytes > programLimits.dirtyBytesMax) {
       this.#heldBytes = this.#entries.reduce((total, each) => total + heldBytesOf(each), 0);
       if (this.#heldBytes > programLimits.dirtyBytesMax / 2) this.store(() => true);
     }
@@ -88,7 +88,6 @@ export class Journal {
   #drawCommitted(random: Random): number {
     const { length } = this.#entries;
     const any = random.below(length + 1);
-    if (this.#model === '0.8.0') return any;
     return [0, 0, length, any, any][random.below(5)] as number;
   }
 

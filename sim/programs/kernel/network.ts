@@ -45,7 +45,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
   const { world, after } = kernel;
   const route = createRouter(kernel);
   const acceptForApi = createApiServer(kernel);
-  const listeners = new PortTable<Listener>(!kernel.outcomes.followsRelease08);
+  const listeners = new PortTable<Listener>(true);
   const nodeServers = new Map<number, NodeServer>();
   /** The client's end of each open connection between two addresses. */
   const clients = new Set<Socket>();

@@ -36,8 +36,7 @@ export function createSockets(kernel: KernelWorld, network: Network, process: Pr
   let lastAccepted = 0;
 
   /** Linux resets a connection that is closed with unread data, or before it was accepted. */
-  const resetsOnClose = (id: number): boolean =>
-    !kernel.outcomes.followsRelease08 && (withUnread.has(id) || process.hasInputFor(id));
+  const resetsOnClose = (id: number): boolean => withUnread.has(id) || process.hasInputFor(id);
 
   function newSocket(id: number): Socket {
     const socket: Socket = new Socket(kernel, end, {

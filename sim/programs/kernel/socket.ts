@@ -59,15 +59,15 @@ function pathBetween({ world }: KernelWorld, from: Endpoint, to: PathEnd & Parti
 }
 
 /** Loopback neither splits a segment nor lets one connection's packets overtake another's. */
-const isOnLoopback = ({ outcomes }: KernelWorld, from: Endpoint, to: PathEnd): boolean =>
-  from.pod !== undefined && (from.pod === to.pod || shareNetwork(from, to)) && !outcomes.followsRelease08;
+const isOnLoopback = (from: Endpoint, to: PathEnd): boolean =>
+  from.pod !== undefined && (from.pod === to.pod || shareNetwork(from, to));
 const loopbackMs = 0.02;
 /** Computing takes no time, so this includes what a client and its database spend on a small request under Docker. */
 const sharedNetworkMs = 0.1;
 
 /** Most packets take under a millisecond, and one in a hundred up to 30. */
 export function delayMs(kernel: KernelWorld, from: Endpoint, to: PathEnd): number {
-  if (isOnLoopback(kernel, from, to)) return from.pod === to.pod ? loopbackMs : sharedNetworkMs;
+  if (isOnLoopback(from, to)) return from.pod === to.pod ? loopbackMs : sharedNetworkMs;
   const { random } = from;
   const usualMs = random.chance(1, 100) ? random.between(1, 30) : random.between(100, 1_000) / 1_000;
   return usualMs + pathBetween(kernel, from, to).delayMs;
@@ -110,7 +110,7 @@ export class Socket {
     this.#kernel.watcher?.onActivity({ kind: 'send', socket: this, data });
     const { random } = this.end;
     this.unreadBytes += data.length;
-    const maySplit = this.peer === undefined || !isOnLoopback(this.#kernel, this.end, this.peer.end);
+    const maySplit = this.peer === undefined || !isOnLoopback(this.end, this.peer.end);
     const cut = maySplit && data.length > 1 && random.chance(1, 20) ? random.between(1, data.length - 1) : 0;
     for (const [index, part] of [data.subarray(0, cut), data.subarray(cut)].entries()) {
       for (let start = 0; start < part.length; start += segmentBytesMax) {
@@ -254,7 +254,7 @@ export class Socket {
   /** Counts the segment if it fits. A cut of only the way back stops the acknowledgements, and soon the sender. */
   #fitsIntoWindow({ content }: Segment, peer: Socket): boolean {
     const kernel = this.#kernel;
-    if (content === 'ECONNRESET' || kernel.outcomes.followsRelease08) return true;
+    if (content === 'ECONNRESET') return true;
     if (!pathBetween(kernel, peer.end, this.end).isCut) {
       this.#unacknowledged = undefined;
       return true;

@@ -214,12 +214,12 @@ export class Volume {
     for (const { undo } of lost.toReversed()) for (const change of undo) this.#setName(change);
     const losses = [lost.map((entry): Loss => [entry, entry.unwritten ? 'torn' : 'undone'])];
     // Each file draws by itself, so that keeping one change leaves the fate of the others alone.
-    const salt = model === '0.8.0' ? null : random.u32();
+    const salt = random.u32();
     this.usedBytes = 0;
     this.#filledBytes = 0;
     for (const inode of this.inodes()) {
       const { contents } = inode;
-      const own = salt === null ? random : createRandom(hash32(salt, inode.number));
+      const own = createRandom(hash32(salt, inode.number));
       inode.isBeingRewritten = false;
       contents.store(this.#isOld('dataMs'));
       losses.push(contents.cutPower(drawsOf?.(inode) ?? own, model, uncommittedSerial, this.journalsData));

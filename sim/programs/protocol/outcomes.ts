@@ -4,13 +4,11 @@
 import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 
-export const outcomeSettings = ['varied', 'calm', '0.8.0'] as const;
+export const outcomeSettings = ['varied', 'calm'] as const;
 export type OutcomeSetting = (typeof outcomeSettings)[number];
 
 /** Odds of N mean once in N times, and odds of 0 mean never. */
 export interface Outcomes {
-  /** Everything happens as in release 0.8.0, draw for draw, so that its saved failures repeat. */
-  readonly followsRelease08: boolean;
   /** That a call, a job or a wake-up takes far longer than usual. */
   readonly stallOdds: number;
   /** That an asynchronous file operation takes effect at its end, so that later ones may overtake it. */
@@ -26,7 +24,6 @@ export interface Outcomes {
 }
 
 const calm: Outcomes = {
-  followsRelease08: false,
   stallOdds: 0,
   lateEffectOdds: 0,
   clockStepOdds: 0,
@@ -42,7 +39,6 @@ export const isCalm = (seed: number, setting: OutcomeSetting = 'varied'): boolea
 
 /** An odd seed, such as the default, has some of every disturbance. An even one may lack any. */
 export function outcomesOf(seed: number, setting: OutcomeSetting = 'varied'): Outcomes {
-  if (setting === '0.8.0') return { ...calm, followsRelease08: true };
   if (isCalm(seed, setting)) return calm;
   const random = createRandom(hash32(seed, hashText('outcomes')));
   function oneOf(...levels: number[]): number {
@@ -50,7 +46,6 @@ export function outcomesOf(seed: number, setting: OutcomeSetting = 'varied'): Ou
     return levels[random.below(levels.length)] as number;
   }
   return {
-    followsRelease08: false,
     stallOdds: oneOf(100, 1_000),
     lateEffectOdds: oneOf(2, 2, 16),
     clockStepOdds: oneOf(8, 64),

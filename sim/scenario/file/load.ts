@@ -39,6 +39,8 @@ import type { Step } from './steps.ts';
 import { waiversOf, withSuite } from './suite.ts';
 import type { Suite } from './suite.ts';
 import { layOutTemplate } from './template-layout.ts';
+import { currentOutcomes } from './former-settings.ts';
+import type { OutcomeSetting } from '../../programs/protocol/outcomes.ts';
 import { loadTraffic } from './traffic.ts';
 import type { Traffic } from './traffic.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
@@ -72,7 +74,7 @@ export interface ClusterSpec {
   readonly images: readonly ImageRule[];
   /** Whether containers run the programs that `images` names, whose paths are then absolute. */
   readonly runsPrograms?: boolean;
-  readonly outcomes?: ScenarioInput['outcomes'];
+  readonly outcomes?: OutcomeSetting | undefined;
   readonly fileSystem?: ScenarioInput['fileSystem'];
   readonly containerFiles?: ScenarioInput['containerFiles'];
   readonly cpus?: number;
@@ -116,6 +118,8 @@ export interface Scenario extends ClusterSpec {
   readonly caveats?: Caveats;
   /** Warnings about files and objects that were left out. */
   readonly unread?: readonly string[];
+  /** How the settings of an earlier release were read. */
+  readonly notes?: readonly string[];
   readonly manifests: readonly Manifest[];
   /** What `compose` gives besides its part of `manifests`. */
   readonly project?: Omit<ComposeProject, 'manifests'> | undefined;
@@ -339,7 +343,7 @@ async function buildOnNodes(
     durationMs: file.duration,
     dateMs: file.date,
     fastForward: file.fastForward,
-    outcomes: file.outcomes,
+    ...currentOutcomes(file.outcomes),
     fileSystem: file.fileSystem,
     containerFiles: file.containerFiles ?? (file.testTemplate === undefined ? 'kubernetes' : 'docker'),
     ...threadSettings(file),

@@ -29,6 +29,7 @@ import {
 } from './values.ts';
 import { workloadSchema } from './workload-schema.ts';
 import { outcomeSettings } from '../../programs/protocol/outcomes.ts';
+import { formerOutcomes } from './former-settings.ts';
 
 const bytes = quantity.transform((text) => quantityValue(text) ?? 0).prefault(0);
 
@@ -251,9 +252,9 @@ export const scenarioSchema = z
       .describe('How to add and read values. Shoal then generates the load, and judges what comes back.'),
     images: z.array(imageRule).default([]),
     outcomes: z
-      .enum(outcomeSettings)
+      .enum([...outcomeSettings, formerOutcomes])
       .optional()
-      .describe("How programs' calls turn out: varied by the seed (the default), calm, or as in release 0.8.0."),
+      .describe("How programs' calls turn out: varied by the seed (the default), or calm. 0.8.0 is read as calm."),
     cpus: z
       .int()
       .min(1)

@@ -180,7 +180,7 @@ export async function play(
     ...violations,
   ];
   const unready = [...unreadyAtFirst, ...last.unready];
-  const notes = [...projectNotes(scenario), ...output.notes, ...cluster.notes];
+  const notes = [...notesOf(scenario), ...output.notes, ...cluster.notes];
   return {
     name: scenario.name,
     seed: cluster.spec.seed,
@@ -269,7 +269,7 @@ function phasesOf(cluster: AnyCluster, scenario: Scenario, checks: Checks): Phas
   };
 }
 
-const projectNotes = ({ project }: Scenario): readonly string[] => project?.notes ?? [];
+const notesOf = ({ notes = [], project }: Scenario): readonly string[] => [...notes, ...(project?.notes ?? [])];
 
 const beforeFaults = 'before any fault';
 

@@ -34,8 +34,7 @@ export interface Checks {
 
 /** Call it before the applications start. */
 export function startChecks(cluster: AnyCluster, scenario: Scenario): Checks {
-  // Release 0.8.0 checked nothing, and its saved failures replay unchanged.
-  const isOn = cluster.kernel?.outcomes.followsRelease08 === false;
+  const isOn = cluster.kernel !== undefined;
   const history = new History(cluster);
   const record = new CheckRecord(cluster, scenario);
   const recovery = new Recovery(cluster, history, record);

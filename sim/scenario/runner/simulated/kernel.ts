@@ -38,11 +38,9 @@ export async function loadKernel(setup: LinuxSetup | undefined, dateMs?: number)
       }
       const startMsOf = ({ image }: ContainerSpec): number | undefined => programs.settingOf(image, 'startup');
       const outcomes = outcomesOf(spec.seed, spec.outcomes);
-      const fileSystem = spec.fileSystem ?? (outcomes.followsRelease08 ? '0.8.0' : 'ext4');
+      const fileSystem = spec.fileSystem ?? 'ext4';
       if (fileSystem === 'posix')
         notes.add('with "fileSystem: posix", a power cut may lose more than it would on ext4');
-      if (outcomes.followsRelease08)
-        notes.add('with "outcomes: 0.8.0", calls and disks behave as in that release, and less like Linux');
       const onActivity = (activity: Activity): void => void events.emit('activity', activity);
       const watcher = { onActivity, debuggingOf: spec.debuggingOf };
       const diskObserver = { ...observeDisks(onActivity), ...(spec.keeps && { keeps: spec.keeps }) };
@@ -55,7 +53,7 @@ export async function loadKernel(setup: LinuxSetup | undefined, dateMs?: number)
         diskObserver,
         outcomes,
         fileSystem,
-        lacksDataJournal: isSavedBy09 || outcomes.followsRelease08,
+        lacksDataJournal: isSavedBy09,
         world,
         epochMs,
         state,

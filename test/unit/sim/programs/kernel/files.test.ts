@@ -82,7 +82,6 @@ test('a power cut keeps, tears or loses an append that was not synced', () => {
   const append = (disk) => disk.write('/file', 'abc', O_APPEND);
   assert.equal(outcomesOf(append), ['old', 'old\0\0\0', 'oldabc']);
   assert.equal(outcomesOf(append, { model: 'posix' }), ['old', 'old\0\0\0', 'olda', 'oldab', 'oldabc']);
-  assert.equal(outcomesOf(append, { model: '0.8.0' }), ['old', 'olda', 'oldab', 'oldabc']);
   const appendPages = (disk) => disk.write('/file', 'x'.repeat(9_000), O_APPEND);
   assert.equal(outcomesOf(appendPages, { look: ({ read }) => read('/file').length }), [3, 4_096, 8_192, 9_003]);
 });
@@ -276,7 +275,7 @@ test('a power cut that reports no loss has changed nothing, and a change that th
     return lost;
   }
   for (let seed = 0; seed < 300; seed += 1) {
-    const model = ['ext4', 'posix', '0.8.0'][seed % 3];
+    const model = ['ext4', 'posix'][seed % 2];
     for (const id of play(seed, model)) assert.not(play(seed, model, id).includes(id), `seed ${seed}`);
   }
 });
