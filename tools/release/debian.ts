@@ -1,7 +1,9 @@
 // Wraps a staged tree into a Debian package. It installs the command only; `shoal install` makes a peer of it.
 
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { assumedLevel } from '../../cluster/release.ts';
+import { oldClusterRefusal } from '../../runtime/admin/service/upgradable.ts';
 import type { Architecture } from './node-binary.ts';
 import { sourceDate } from './programs.ts';
 import { licensesFile } from './tree.ts';
@@ -26,8 +28,8 @@ export async function writeDebianPackage({ tree, arch, version, root, file }: De
   writeFileSync(join(root, 'usr/share/doc/shoal/copyright'), copyright);
   renameSync(tree, join(root, 'usr/lib/shoal'));
   symlinkSync('../lib/shoal/runtime/cli/shoal', join(root, 'usr/bin/shoal'));
-  for (const script of ['postinst', 'prerm']) {
-    copyFileSync(join(import.meta.dirname, 'debian-scripts', script), join(controlDir, script));
+  for (const script of ['preinst', 'postinst', 'prerm']) {
+    writeFileSync(join(controlDir, script), maintainerScript(script));
     chmodSync(join(controlDir, script), 0o755);
   }
   const bytes = await writeArchive(root, '.', `${root}.tar.gz`);
@@ -40,6 +42,11 @@ export async function writeDebianPackage({ tree, arch, version, root, file }: De
   ];
   writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...members.flat()]));
 }
+
+const maintainerScript = (name: string): string =>
+  readFileSync(join(import.meta.dirname, 'debian-scripts', name), 'utf8')
+    .replace('@ASSUMED_LEVEL@', String(assumedLevel))
+    .replace('@REFUSAL@', () => oldClusterRefusal('$level'));
 
 /** A package is an ar archive; see deb(5). A header has the name, time, owner, group, mode and size. */
 function member(name: string, data: Buffer): Buffer[] {

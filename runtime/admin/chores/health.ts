@@ -2,7 +2,10 @@
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 
-export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'members' | 'workers' | 'problems'>;
+export type ClusterStatus = Pick<
+  PeerStatus,
+  'name' | 'quorum' | 'survives' | 'members' | 'workers' | 'problems' | 'upgrade'
+>;
 
 const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeDeleted'];
 

@@ -39,6 +39,7 @@ import type { Chore, ChoreRequest, RepeatFlags } from '../chores/chore.ts';
 import { unstoredPoint } from '../chores/restore-points.ts';
 import { commandLine } from '../chores/records.ts';
 import type { Baseline } from '../chores/applications.ts';
+import { refuseOldCluster } from '../service/upgradable.ts';
 import { problemOf } from '../chores/health.ts';
 
 export interface AddOptions extends SessionOptions, Wanted, UpkeepOptions, RoleFlags, RepeatFlags {
@@ -167,6 +168,7 @@ async function outlineOf(session: AddSession): Promise<Outline> {
   const { machines, cluster, options } = session;
   const isNew = session.saved === null && machines.every((machine) => memberOf(machine) === null);
   const status = isNew ? null : await cluster.status();
+  refuseOldCluster(status);
   if (status?.quorum === true)
     for (const machine of machines) await on(machine.connection.destination, () => awaitExit(session, machine, status));
   const roles = planRoles(

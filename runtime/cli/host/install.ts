@@ -33,6 +33,7 @@ import type { TokenFlags } from '../start/token-flags.ts';
 import { merged, prepareJoin } from '../start.ts';
 import type { StartFlags } from '../start.ts';
 import { installedDirectory, servicePid, systemctl, useServiceEnvironment } from '../../admin/service/systemd.ts';
+import { refuseOldClusterOf } from '../../admin/service/upgradable.ts';
 import { startService } from '../../admin/service/service-control.ts';
 
 export interface InstallFlags extends StartFlags, TokenFlags {
@@ -47,6 +48,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
   const dir = resolve(given.dir),
     flags = { ...given, dir };
   await refuseOtherPeer(dir);
+  await refuseOldClusterOf(dir);
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { assumedLevel } from '../../../../cluster/release.ts';
 import { planRoles } from '../../../../runtime/admin/ssh/roles.ts';
 import { parse } from 'yaml';
 import { obstacleTo, problemOf } from '../../../../runtime/admin/chores/health.ts';
@@ -175,6 +176,24 @@ test('an upgrade takes followers, then the leader, then workers, and stops at th
     world.publish('shoal_0.13.1_amd64.deb');
     await world.add(['w', 'a', 'b', 'c']);
     assert.equal(world.log, steps('c', 'b', 'a', 'w'));
+  }));
+
+test('a cluster that runs below the assumed level is refused before any change, whatever its version', () =>
+  withMachines(async (world) => {
+    await world.add(['a', 'b']);
+    world.publish('shoal_9.0.0_amd64.deb');
+    world.log.length = 0;
+    // The first release reports no level.
+    for (const upgrade of [{ level: assumedLevel - 1, mode: 'hold' }, undefined]) {
+      world.upgrade = upgrade;
+      const refusal = `nothing was changed: the cluster runs at feature level ${upgrade?.level ?? 1},`;
+      assert.match(await failure(world.add(['a', 'b'], { onlyUpgrades: true })), refusal);
+      assert.match(await failure(world.add(['c'])), refusal);
+    }
+    assert.equal(world.log, []);
+    world.upgrade = { level: assumedLevel };
+    await world.add(['a', 'b'], { onlyUpgrades: true });
+    assert.equal(world.log, steps('b', 'a'));
   }));
 
 test('an upgrade that was cut off before the restart is finished, and a newer machine is not downgraded', () =>

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
+import { thisRelease } from '../../../../cluster/release.ts';
 import { addMachines } from '../../../../runtime/admin/ssh/add.ts';
 import { findReleases } from '../../../../runtime/admin/ssh/releases.ts';
 import { createAuthority, issueServing } from '../../../../runtime/api/http/certificates.ts';
@@ -41,6 +42,7 @@ export async function withMachines(use) {
     scripts: [],
     printed: [],
     tokens: new Set(),
+    upgrade: { level: thisRelease.maxLevel },
     failAt: null,
     agrees: true,
     machine: (name) => (world.machines[name] ??= { name, machine: 'x86_64', has: tools, ca: base64(authority.cert) }),
@@ -117,6 +119,7 @@ function command(world, words) {
     quorum: true,
     survives: 0,
     problems: [],
+    upgrade: world.upgrade,
     members: withRole(world, 'member').map(({ name, running, isDown, witness }, index) => ({
       name,
       witness,
