@@ -1,6 +1,5 @@
 // Creates the objects that `shoal deploy` leaves after a failed update, for test peers that can't run containers.
 
-import { stampOf } from '../../../cluster/objects/records/projects/releases.ts';
 import { application, markup } from './fixtures.ts';
 
 export async function createProject({ api }) {
@@ -65,7 +64,7 @@ export async function addReleases({ api }) {
     previous: 1,
     operation: { kind: 'deploy', phase: 'deployFailed', target: 3, migrated: ['site'], resumes: [] },
   });
-  const record = { metadata: { name: 'shoal-deploy.releases' }, data: { releases, stamp: stampOf(data.history) } };
+  const record = { metadata: { name: 'shoal-deploy.releases' }, data: { releases } };
   await api.json('POST', maps, record);
 }
 

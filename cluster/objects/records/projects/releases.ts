@@ -1,7 +1,6 @@
 // A compose project's releases, and the operation under way. `shoal deploy` keeps them in a ConfigMap, which the
 // dashboard reads too.
 
-import { hashText } from '../../../random.ts';
 import { textAt } from '../../fields.ts';
 import type { KubeObject } from '../../types.ts';
 import { count, flag, having, listOf, oneOf, optional, text } from '../../values/shape.ts';
@@ -124,18 +123,6 @@ export function releaseListIn(record: KubeObject | null): ReleaseList | null {
   } catch {
     return null;
   }
-}
-
-export const stampOf = (history: string): string => hashText(history).toString(16);
-
-/**
- * Whether the list still describes the project. It doesn't once the command of 0.7.0 has changed the older record,
- * `history`. That command drops the `stamp`, which tells its writes from an interruption between the two records.
- */
-export function isListCurrent(record: KubeObject | null, history: KubeObject | null): boolean {
-  const stamp = stampOf(textAt(history, 'data.history'));
-  if (stamp === textAt(record, 'data.stamp')) return true;
-  return stamp === textAt(record, 'data.replacedStamp') && stamp === textAt(history, 'data.stamp');
 }
 
 const isReleaseList = having({

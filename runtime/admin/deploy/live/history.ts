@@ -1,5 +1,5 @@
-// The record that gives a namespace to a project, with the last two deployments that succeeded. The command of 0.7.0
-// decides from it, so its fields keep their meaning. Today's commands decide from the releases (`../releases/`).
+// The record that gives a namespace to a project, with the last two deployments that succeeded. Commands decide
+// from the list of releases (`../releases/`), and from this history only where there is no list.
 
 import { textAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';

@@ -1,11 +1,11 @@
 // Tests a project's releases and its operation: where a rollback leads and with which restore point, what each phase
-// allows, and how the records get along with the command of 0.7.0.
+// allows, and how the list and the history get along.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { releaseLimits } from '../../../../../cluster/limits/releases.ts';
 import { rollbackTargetOf, statusOf } from '../../../../../cluster/objects/records/projects/releases.ts';
-import { createRandom } from '../../../../../cluster/random.ts';
+import { createRandom, hashText } from '../../../../../cluster/random.ts';
 import { whyNotRun } from '../../../../../runtime/admin/compose/lifecycle.ts';
 import { historyOf } from '../../../../../runtime/admin/deploy/releases/history-conversion.ts';
 import { checkAllowed } from '../../../../../runtime/admin/deploy/releases/operation.ts';
@@ -278,7 +278,7 @@ test('the history of 0.7.0 leads that command to the same release and point, wha
   }
 });
 
-test('an interruption between the two records loses nothing, but a change by the command of 0.7.0 wins', async () => {
+test('an interruption between the two records loses nothing, and the list wins over the history', async () => {
   const client = cluster();
   await client.save(second);
   const before = client.history();
@@ -286,14 +286,34 @@ test('an interruption between the two records loses nothing, but a change by the
   await client.save(rollBack(second)).catch(() => undefined);
   assert.equal([client.history(), (await client.read()).operation.kind], [before, 'rollback']);
 
-  client.writeAsBefore(before);
-  assert.equal([(await client.read()).operation, wayBack(await client.read())], [undefined, ['v1', 'of-1']]);
+  client.writeAsBefore({ current: unitsOf('v3'), previous: before.current });
+  assert.is((await client.read()).operation.kind, 'rollback');
+});
 
-  const left = { hash: hashOf(before.current), point: 'of-2' };
-  client.writeAsBefore({ current: unitsOf('v3'), previous: before.current, left });
-  const adopted = await client.read();
-  assert.equal(statuses(adopted), ['replaced', 'replaced', 'current']);
-  assert.equal([wayBack(adopted), adopted.releases[0].points[0].name], [['v2', 'of-2'], 'of-1']);
+test('the stamps by which the command of 0.11.0 trusts the list match, also after an interruption', async () => {
+  const client = cluster();
+  const records = () => ['shoal-deploy.releases', 'shoal-deploy'].map((name) => client.data.get(name));
+  await client.save(second);
+  const [list, history] = records();
+  const stamp = hashText(history.history).toString(16);
+  assert.equal([list.stamp, history.stamp], [stamp, stamp]);
+  client.writesLeft = 1;
+  await client.save(rollBack(second)).catch(() => undefined);
+  assert.equal([records()[0].replacedStamp, records()[1].stamp], [stamp, stamp]);
+});
+
+test('a project that has only a history rolls back to its previous deployment and restore point', async () => {
+  const client = cluster();
+  const previous = unitsOf('v2');
+  client.writeAsBefore({ current: unitsOf('v3'), previous, left: { hash: hashOf(previous), point: 'of-2' } });
+  const all = await client.read();
+  assert.equal(
+    [statuses(all), wayBack(all)],
+    [
+      ['replaced', 'current'],
+      ['v2', 'of-2'],
+    ],
+  );
 });
 
 test('a data rollback that the command of 0.7.0 has left unfinished goes on in its direction', async () => {
