@@ -34,14 +34,16 @@ export function createLevelCheck(): LevelCheck {
 /** Undefined if the cluster doesn't tell this user. The status needs no quorum, but a colleague may not read it. */
 async function readLevel(read: Read, writtenPath: string): Promise<number | undefined> {
   const status = await read('/shoal/v1/status');
-  if (status.status === 200) {
-    const body: unknown = JSON.parse(status.body);
-    // A peer also omits `upgrade` if computing it has failed, but only the first release has no `probesPaths` either.
-    const isOfFirstRelease = at(body, 'upgrade') === undefined && at(body, 'probesPaths') === undefined;
-    return isOfFirstRelease ? featureLevels.initial : numberAt(body, 'upgrade.level');
-  }
+  if (status.status === 200) return levelInStatus(JSON.parse(status.body));
   const namespace = /\/namespaces\/([^/?]+)/.exec(writtenPath)?.[1];
   if (status.status !== 403 || namespace === undefined) return undefined;
   const facts = await read(`/shoal/v1/deploy/${namespace}`);
   return facts.status === 200 ? numberAt(JSON.parse(facts.body), 'level') : undefined;
+}
+
+/** Reads the status of a peer of any release. */
+export function levelInStatus(status: unknown): number | undefined {
+  // A peer also omits `upgrade` if computing it has failed, but only the first release has no `probesPaths` either.
+  const isOfFirstRelease = at(status, 'upgrade') === undefined && at(status, 'probesPaths') === undefined;
+  return isOfFirstRelease ? featureLevels.initial : numberAt(status, 'upgrade.level');
 }

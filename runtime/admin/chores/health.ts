@@ -2,10 +2,7 @@
 
 import type { PeerStatus } from '../../../actors/member/status/status.ts';
 
-export type ClusterStatus = Pick<
-  PeerStatus,
-  'name' | 'quorum' | 'survives' | 'members' | 'workers' | 'problems' | 'upgrade'
->;
+export type ClusterStatus = Pick<PeerStatus, 'name' | 'quorum' | 'survives' | 'members' | 'workers' | 'problems'>;
 
 const failures: readonly string[] = ['Unreachable', 'Behind', 'NotReady', 'NodeDeleted'];
 

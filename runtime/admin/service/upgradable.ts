@@ -1,24 +1,22 @@
 // Keeps this release away from a cluster that still runs below the assumed feature level. A lone new peer could renew no
 // lease there, so its fenced pods would stop. The level decides and not the version, because an upgrade may be held.
 
-import type { PeerStatus } from '../../../actors/member/status/status.ts';
-import { assumedLevel, featureLevels, previousRelease, thisRelease } from '../../../cluster/release.ts';
-import { OldCluster } from '../../client/old-cluster.ts';
+import { assumedLevel, previousRelease, thisRelease } from '../../../cluster/release.ts';
+import { levelInStatus, OldCluster } from '../../client/old-cluster.ts';
 import { openClient } from '../../client/requests.ts';
 import { readSettings } from '../../peer/settings.ts';
 
 /** `status` is null if no member answers. Then all may have been stopped, and this release opens their data. */
-export function refuseOldCluster(status: Partial<Pick<PeerStatus, 'upgrade'>> | null): void {
-  if (status === null) return;
-  const level = status.upgrade?.level ?? featureLevels.initial;
-  if (level < assumedLevel) throw new OldCluster(oldClusterRefusal(String(level)));
+export function refuseOldCluster(status: object | null): void {
+  const level = status === null ? undefined : levelInStatus(status);
+  if (level !== undefined && level < assumedLevel) throw new OldCluster(oldClusterRefusal(String(level)));
 }
 
 /** Asks the member in `dir`, or the other members if it is stopped. A worker may not read the level. */
 export async function refuseOldClusterOf(dir: string): Promise<void> {
   const settings = readSettings(dir);
   if (settings?.membership !== 'member' || settings.role === 'worker') return;
-  const ask = async (): Promise<PeerStatus> => openClient({ dir }).json('GET', '/shoal/v1/status');
+  const ask = async (): Promise<object> => openClient({ dir }).json('GET', '/shoal/v1/status');
   refuseOldCluster(await ask().catch(() => null));
 }
 
