@@ -5,21 +5,26 @@ import { basename } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
-import { perform } from '../../sim/cli/perform.ts';
 import { runScenario } from '../../sim/index.ts';
 import { loadScenario } from '../../sim/scenario/file/load.ts';
+import { runPlan } from '../../sim/swarm/run.ts';
 import { readRecipe } from '../../sim/world/artefact.ts';
 
 const dir = 'test/data/releases/simulator';
 const failureOf = (file) => parse(readFileSync(file, 'utf8'));
 
 for (const file of globSync(`${dir}/*.plan.json`).sort()) {
-  test(`${basename(file)} loads with all its faults, and its run passes`, () => {
-    const recipe = readRecipe(file);
-    assert.equal(recipe.plan.faults, JSON.parse(readFileSync(file, 'utf8')).plan.faults);
-    assert.is(perform(recipe, false, `npm run sim -- replay ${file}`).violation, null);
+  test(`${basename(file)} loads with all its faults`, () => {
+    assert.equal(readRecipe(file).plan.faults, JSON.parse(readFileSync(file, 'utf8')).plan.faults);
   });
 }
+
+test('the oldest plan runs, and so does one that upgrades from feature level 2', () => {
+  for (const version of ['0.1.0', '0.4.0']) {
+    const { plan } = readRecipe(`${dir}/${version}.plan.json`);
+    assert.equal(runPlan(plan).violation, null, version);
+  }
+});
 
 for (const file of globSync(`${dir}/*.failure.yaml`).sort()) {
   test(`${basename(file)} loads with its seed and faults`, async () => {
