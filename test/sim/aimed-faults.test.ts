@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { runScenario } from '../../sim/index.ts';
 import { failuresOf } from '../../sim/scenario/runner/judging/failures.ts';
 import { shrinkScenario } from '../../sim/scenario/examine/shrink.ts';
-import { asWritten, loadScenario } from '../../sim/scenario/file/load.ts';
+import { loadScenario } from '../../sim/scenario/file/load.ts';
 import { runLoaded } from '../../sim/scenario/runner/run.ts';
 import { toSeconds } from '../../sim/scenario/runner/result.ts';
 import { CrashPoints } from '../../sim/programs/kernel/crash-points.ts';
