@@ -57,7 +57,9 @@ export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line
   const hashMs = pick(random, [0, 0, 2_000, 15_000]);
   const pace = { hashMs, pauseMsMax: pick(random, [2_000, 10_000]), latePercent: pick(random, [0, 1, 5]) };
   const cluster = createCluster({ shape: shapes[shape], random, ...pace }, observer);
-  // Some volumes get their tables in the middle of the faults, as in an upgrade.
+  // These draws are unused. They keep the seeds that tests name on their course.
+  random.chance(7, 8);
+  random.below(5 * minute);
   const stage: Stage = { cluster, oracle, random, trace, calmAtMs: 0, isStormy: () => isStormy };
 
   function strike(): void {

@@ -37,6 +37,8 @@ export function drawSetup(seed: number, users: 'all' | readonly string[]): Clust
   const has = (user: string): boolean => users === 'all' || users.includes(user);
   const authority = random.chance(1, 3) ? 'expiring' : 'fresh';
   const scheduler = schedulerPolicies[random.below(5 * schedulerPolicies.length)];
+  // This draw is unused. It keeps each seed's plan as it was.
+  if (random.chance(1, 3)) random.between(2, 11);
   const backend = (['adaptive', 'adaptive', 'wireguard'] as const)[random.below(4)];
   const equipment = Object.entries(equipmentOfUsers).flatMap(([user, needed]) => (has(user) ? needed : []));
   return {
