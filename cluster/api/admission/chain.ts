@@ -89,10 +89,7 @@ const policies: readonly Plugin[] = [
 ];
 
 /** A write as the plug-ins would have it. */
-export interface Admitted {
-  readonly write: Admission;
-  readonly object: KubeObject;
-}
+export interface Admitted { readonly write: Admission; readonly object: KubeObject }
 
 type Written = Admission & { readonly object: KubeObject };
 
@@ -100,8 +97,7 @@ type Written = Admission & { readonly object: KubeObject };
 export function mutate(write: Written, plugins: readonly Plugin[] = builtIn): Admitted | Problem {
   const first = round(write, plugins);
   if (isProblem(first)) return first;
-  const judged = round(first, policies),
-    hooks = newRounds();
+  const judged = round(first, policies), hooks = newRounds();
   if (isProblem(judged)) return judged;
   const last = hooked(judged, first.object, hooks, plugins);
   if (isProblem(last)) return last;
@@ -134,9 +130,8 @@ function round(write: Written, plugins: readonly Plugin[]): Written | Problem {
 function classed(object: KubeObject): KubeObject {
   if (object.kind !== 'Pod' || object.apiVersion !== 'v1') return object;
   const pod = object as Pod;
-  return pod.status?.qosClass === undefined
-    ? pod
-    : ({ ...pod, status: { ...pod.status, qosClass: qosClass(pod.spec) } } as KubeObject);
+  return pod.status?.qosClass === undefined ? pod
+    : { ...pod, status: { ...pod.status, qosClass: qosClass(pod.spec) } } as KubeObject;
 }
 
 /** Why the write is refused; null: it is not. */

@@ -25,8 +25,7 @@ export interface RolloutsOracle {
 const desiredAnnotation = 'deployment.kubernetes.io/desired-replicas';
 
 export function createRolloutsOracle(
-  report: Report,
-  history: Pick<History, 'objectAt' | 'after' | 'keyOfUid'>,
+  report: Report, history: Pick<History, 'objectAt' | 'after' | 'keyOfUid'>,
 ): RolloutsOracle {
   /** By the Deployment's uid: the ReplicaSets that it has or had. */
   const setsOf = new Map<string, Set<ObjectKey>>();
@@ -53,8 +52,7 @@ export function createRolloutsOracle(
 
   /** `since`, and every later revision but the last at which one of these changed. */
   function moments(since: number, until: number, key: ObjectKey, uid: string): readonly number[] {
-    const { namespace } = splitKey(key),
-      sets = setsOf.get(uid);
+    const { namespace } = splitKey(key), sets = setsOf.get(uid);
     const near = [`${resources.deployments}/${namespace}/`, `${resources.replicaSets}/${namespace}/`]
       .flatMap((prefix) => history.after(prefix, since, Infinity))
       .filter((change) => change.key === key || sets?.has(change.key) === true);
@@ -63,22 +61,15 @@ export function createRolloutsOracle(
 
   /** Whether a pod of the Deployment waited for its claim, or for room beside it, at `seen` or later, so that the old one had to stop first. */
   function wasClaimWanted(seen: number, key: ObjectKey): boolean {
-    const { namespace, name } = splitKey(key),
-      prefix = `${resources.pods}/${namespace}/`;
-    return history
-      .after(prefix, 0, Infinity)
-      .some(
-        (change) =>
-          change.key.startsWith(`${prefix}${name}-`) &&
-          (change.revision > seen || history.objectAt(change.key, seen) === change.object) &&
-          wantsClaim(change.object as Pod),
-      );
+    const { namespace, name } = splitKey(key), prefix = `${resources.pods}/${namespace}/`;
+    return history.after(prefix, 0, Infinity).some((change) => change.key.startsWith(`${prefix}${name}-`)
+      && (change.revision > seen || history.objectAt(change.key, seen) === change.object)
+      && wantsClaim(change.object as Pod));
   }
 
   /** The sets were given new sizes, some of them smaller ones, or larger ones. */
   function checkSizes(seen: number, uid: string, changes: readonly Change[]): void {
-    const key = history.keyOfUid(uid),
-      revision = changes[0]?.revision ?? 0;
+    const key = history.keyOfUid(uid), revision = changes[0]?.revision ?? 0;
     if (key === null) return;
     const sizes = new Map(changes.map(({ key: set, object }) => [set, replicasOf(object)]));
     const all = moments(seen, revision, key, uid).map((moment) => at(moment, key, uid));
@@ -92,30 +83,22 @@ export function createRolloutsOracle(
 
   /** `change` lets a ReplicaSet have its first pods. */
   function checkAlone(seen: number, state: State, uid: string, change: Change): void {
-    const key = history.keyOfUid(uid),
-      { namespace } = splitKey(change.key);
-    const deployment = key === null ? null : (history.objectAt(key, seen) as Deployment | null);
+    const key = history.keyOfUid(uid), { namespace } = splitKey(change.key);
+    const deployment = key === null ? null : history.objectAt(key, seen) as Deployment | null;
     if (deployment?.metadata.uid !== uid || deployment.spec.strategy?.type !== 'Recreate') return;
-    const others = new Set(
-      [...(setsOf.get(uid) ?? [])]
-        .filter((set) => set !== change.key)
-        .map((set) => history.objectAt(set, seen)?.metadata.uid),
-    );
+    const others = new Set([...setsOf.get(uid) ?? []].filter((set) => set !== change.key)
+      .map((set) => history.objectAt(set, seen)?.metadata.uid));
     const old = list<Pod>(state, resources.pods, namespace).find((pod) => {
       const owner = controllerOf(pod)?.uid;
       if (isOver(pod) || owner === undefined) return false;
       const podKey = history.keyOfUid(pod.metadata.uid);
       const before = podKey === null ? null : history.objectAt(podKey, seen);
-      return (
-        others.has(owner as Uid) && before?.metadata.uid === pod.metadata.uid && controllerOf(before)?.uid === owner
-      );
+      return others.has(owner as Uid) && before?.metadata.uid === pod.metadata.uid
+        && controllerOf(before)?.uid === owner;
     });
     if (old === undefined) return;
-    report(
-      'rollout-as-told',
-      `${key} has the strategy Recreate, but ${splitKey(change.key).name} was scaled up at ` +
-        `revision ${change.revision} while the old pod ${old.metadata.name} was still running`,
-    );
+    report('rollout-as-told', `${key} has the strategy Recreate, but ${splitKey(change.key).name} was scaled up at `
+      + `revision ${change.revision} while the old pod ${old.metadata.name} was still running`);
   }
 
   return {
@@ -127,7 +110,7 @@ export function createRolloutsOracle(
         if (uid === null) continue;
         const before = change.previous === null ? 0 : replicasOf(change.previous);
         const now = replicasOf(change.object);
-        if (now !== before) sized.set(uid, [...(sized.get(uid) ?? []), change]);
+        if (now !== before) sized.set(uid, [...sized.get(uid) ?? [], change]);
         if (before === 0 && now > 0) checkAlone(seen, state, uid, change);
       }
       for (const [uid, some] of sized) checkSizes(seen, uid, some);
@@ -135,10 +118,7 @@ export function createRolloutsOracle(
   };
 }
 
-interface Rollout {
-  readonly deployment: Deployment;
-  readonly sets: ReadonlyMap<ObjectKey, ReplicaSet>;
-}
+interface Rollout { readonly deployment: Deployment; readonly sets: ReadonlyMap<ObjectKey, ReplicaSet> }
 
 const replicasOf = (object: KubeObject): number => (object as ReplicaSet).spec.replicas ?? 1;
 
@@ -147,24 +127,19 @@ const replicasOf = (object: KubeObject): number => (object as ReplicaSet).spec.r
  * are loses none for it.
  */
 function isShrunk({ deployment, sets }: Rollout): boolean {
-  const wanted = replicasOf(deployment),
-    active = [...sets.values()].filter((set) => replicasOf(set) > 0);
+  const wanted = replicasOf(deployment), active = [...sets.values()].filter((set) => replicasOf(set) > 0);
   const before = active.map((set) => Number(set.metadata.annotations?.[desiredAnnotation] ?? NaN));
   const isResized = before.some((each) => each !== wanted);
-  return (
-    isResized &&
-    !(before.every((each) => each <= wanted) && active.reduce((sum, set) => sum + replicasOf(set), 0) <= wanted)
-  );
+  return isResized && !(before.every((each) => each <= wanted)
+    && active.reduce((sum, set) => sum + replicasOf(set), 0) <= wanted);
 }
 
 /** What is wrong with these sizes upon this; null: nothing. */
 function missingAfter({ deployment, sets }: Rollout, sizes: ReadonlyMap<ObjectKey, number>): string | null {
   const wanted = replicasOf(deployment);
-  let before = 0,
-    after = 0;
+  let before = 0, after = 0;
   for (const [key, set] of sets) {
-    const size = replicasOf(set),
-      available = set.status?.availableReplicas ?? 0;
+    const size = replicasOf(set), available = set.status?.availableReplicas ?? 0;
     before += Math.min(available, size);
     after += Math.min(available, sizes.get(key) ?? size);
   }
@@ -172,28 +147,24 @@ function missingAfter({ deployment, sets }: Rollout, sizes: ReadonlyMap<ObjectKe
   const may = amount(maxUnavailable, wanted);
   // Both nothing would never get anywhere: then one may be missing.
   const least = wanted - (may === 0 && amount(maxSurge, wanted) === 0 ? 1 : may);
-  return after >= Math.min(before, least)
-    ? null
+  return after >= Math.min(before, least) ? null
     : `${after} pods available (before: ${before}); maxUnavailable requires at least ${least}`;
 }
 
 /** The sets together may grow to what is wanted and the surge. */
 function excessAfter({ deployment, sets }: Rollout, sizes: ReadonlyMap<ObjectKey, number>): string | null {
-  const { strategy } = deployment.spec,
-    wanted = replicasOf(deployment);
+  const { strategy } = deployment.spec, wanted = replicasOf(deployment);
   const old = [...sets].map(([key, set]) => [key, replicasOf(set)] as const);
   const sum = (all: Iterable<readonly [ObjectKey, number]>): number =>
     [...all].reduce((total, [, size]) => total + size, 0);
-  const before = sum(old),
-    after = sum(new Map([...old, ...sizes]));
+  const before = sum(old), after = sum(new Map([...old, ...sizes]));
   const most = wanted + amount(strategy?.rollingUpdate?.maxSurge ?? '25%', wanted, Math.ceil);
-  return after <= Math.max(before, most)
-    ? null
+  return after <= Math.max(before, most) ? null
     : `${after} replicas in all (before: ${before}); maxSurge allows at most ${most}`;
 }
 
 const amount = (value: number | string, of: number, round = Math.floor): number =>
-  typeof value === 'number' ? value : round((Number.parseInt(value, 10) * of) / 100);
+  (typeof value === 'number' ? value : round(Number.parseInt(value, 10) * of / 100));
 
 function wantsClaim({ metadata, status }: Pod): boolean {
   if (status?.containerStatuses?.[0]?.state?.waiting?.reason === 'WaitingForClaim') return true;
