@@ -12,16 +12,13 @@ export const sharingLimits = {
   diskIntervalMsMin: 100,
   diskIntervalMsMax: 500,
   fastestPerSecond: { bytes: 8 * 2 ** 30, inodes: 400_000 },
-  /** A writer is stopped when the disk would be full within this time, at its latest rate. */
-  horizonMs: 2_000,
-  /** The same above the eviction threshold, where a burst may well end in time. */
-  earlyHorizonMs: 750,
-  /** A stopped writer waits at least this long, even if there is room. */
-  holdMsMin: 10_000,
+  /** A stopped writer restarts after this pause, which doubles with each stop of its namespace within `reportMs`. */
+  holdMsMin: 20_000,
+  holdMsMax: 600_000,
   /** The writers are measured whenever the disk has lost this share of its free space. */
   sampleShare: 1 / 8,
   samplesMax: 64,
-  /** Older growth is not recent. */
+  /** Older growth and writes are not recent. */
   growthWindowMs: 3_600_000,
   /** A writer that has grown by less is steady. A database's log segment is 16 MiB. */
   growthMin: { bytes: 24 * 2 ** 20, inodes: 200 },
@@ -37,14 +34,17 @@ export const sharingLimits = {
   watchStepBytes: 2 ** 20,
   /** Without a watch, a new file that a pod has open counts from this size. */
   listedFileBytesMin: 2 ** 20,
-  /** A stopped writer's time from SIGTERM to SIGKILL, if the disk can wait that long. */
-  stopGraceMs: 1_000,
+  /** A writer is suspended for this long when it is stopped, because the engine is slow to send its stop signal. */
+  suspendMs: 2_000,
 
-  /** The reserve for the neighbours is this share of the disk, up to these amounts. An inode costs a descriptor. */
+  /** The reserve for the neighbours is this share of the disk, up to these amounts. */
   reserveShare: 0.02,
-  reserveMax: { bytes: 256 * 2 ** 20, inodes: 256 },
-  /** The reserve is released in parts, so that a writer that is still running can't take all of it. */
-  reserveParts: 4,
+  reserveMax: { bytes: 256 * 2 ** 20, inodes: 4_096 },
+  /** How much of it the node holds in files. An inode costs a descriptor. */
+  reserveHeldMax: { bytes: Infinity, inodes: 256 },
+  /** This share of that is released last, so that a writer that is still running can't take all of it. */
+  reserveLastShare: 1 / 4,
+  /** How long a full disk waits for that share, while a writer is sought or ends. */
   reserveReleaseMs: 1_000,
 
   /** How long a problem lasts after the node last had to act. */

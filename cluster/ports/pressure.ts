@@ -9,6 +9,8 @@ export interface PressurePort {
   measure(op: string, containers: readonly string[], running?: readonly RunningContainer[]): void;
   /** Kills a container's processes without the engine, if this peer may signal them. There is no reply. */
   kill?(container: string): void;
+  /** Suspends or resumes them in the same way. A signal waits until they resume, unless it is SIGKILL. */
+  suspend?(container: string, isSuspended: boolean): void;
 }
 
 export interface RunningContainer {

@@ -193,8 +193,8 @@ export const problemKinds = {
     headline: 'A pod of % was stopped to save disk space',
     rest: null,
     meaning:
-      'A node stopped a pod whose growth was about to fill a disk that other namespaces write to. It is listed until an hour after the pod may restart.',
-    fix: 'Delete some data of the project that filled the disk, or enlarge the disk.',
+      'A node stopped a pod whose growth had left only the reserve of a disk that other namespaces write to. It is listed until an hour after the last stop has ended.',
+    fix: 'Find what grew in the project that filled the disk, or enlarge the disk.',
     page: 'guides/isolation.md',
   },
   DnsBlocked: {

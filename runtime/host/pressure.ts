@@ -246,18 +246,21 @@ export function createPressure(options: PressureOptions): PressurePort {
     return supply !== undefined && supply.available < supply.threshold;
   }
 
+  function signal(container: string, name: NodeJS.Signals): void {
+    try {
+      for (const pid of options.processesOf?.(container) ?? []) send(pid, name);
+    } catch {
+      // /proc can't be read. The engine has been asked to stop the container too.
+    }
+  }
+
   return {
     measure(op, containers, running) {
       const reading = running === undefined ? read(containers) : readNode(containers, running);
       void reading.then((event) => deliver({ type: 'host', port: 'pressure', op, event }));
     },
-    kill(container) {
-      try {
-        for (const pid of options.processesOf?.(container) ?? []) send(pid, 'SIGKILL');
-      } catch {
-        // /proc can't be read. The engine has been asked to stop the container too.
-      }
-    },
+    kill: (container) => signal(container, 'SIGKILL'),
+    suspend: (container, isSuspended) => signal(container, isSuspended ? 'SIGSTOP' : 'SIGCONT'),
   };
 }
 

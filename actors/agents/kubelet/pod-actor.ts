@@ -13,7 +13,7 @@ import type { PeerServices, RuntimeResult } from '../../core/services.ts';
 import { createCleaner } from '../pod/cleanup.ts';
 import { createContainerActors } from '../pod/containers.ts';
 import { containersOf, currentSandbox, fieldPathOf, initContainersOf, isDeleted } from '../pod/context.ts';
-import type { Hold, Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
+import type { Lookup, PodContext, PodEvent, PodInput, Time, Trouble, Verdict } from '../pod/context.ts';
 import type { PodDependencies } from '../pod/dependencies.ts';
 import { newContext, recordEvent, recordPod } from '../pod/facts.ts';
 import { markFencedRuns } from '../pod/fenced-runs.ts';
@@ -54,7 +54,7 @@ export interface PodActor {
   /** Stops its containers within `graceMs` and fails the pod. */
   evict(verdict: Verdict, graceMs: number): void;
   /** Stops its containers, and restarts none until the hold is lifted. */
-  hold(hold: Hold | undefined): void;
+  hold(hold: Trouble | undefined): void;
   /** Stops its containers within `graceMs`, until the peer restarts. */
   shutDown(graceMs: number): void;
   /** A ConfigMap or a Secret of its namespace changed. */

@@ -6,7 +6,7 @@ import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts'
 import type { Container, ContainerStatus, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import { crashDelayMs } from './backoff.ts';
 import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
-import type { Hold, KnownContainer } from './context.ts';
+import type { KnownContainer, Trouble } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { graceMs } from './facts.ts';
 import type { HandlerInput } from './handler.ts';
@@ -154,8 +154,15 @@ export const wasKilledForMemory = (context: ContainerInput): boolean =>
   context.deps.facts.killedForMemory?.includes(latest(context)?.fact.id ?? '') === true;
 
 /** An ephemeral container is exempt, because the owner may be cleaning up in it. */
-export const holdOf = ({ deps: { facts }, name }: ContainerInput): Hold | undefined =>
+export const holdOf = ({ deps: { facts }, name }: ContainerInput): Trouble | undefined =>
   facts.hold !== undefined && roleOf(facts.pod, name) !== 'ephemeral' ? facts.hold : undefined;
+
+/** A sleep only delays the signal, and a pod that is filling the disk has no time for that. */
+export function needsPreStop(context: ContainerContext): boolean {
+  const hook = specOf(context).lifecycle?.preStop;
+  if (hook === undefined || graceLeftMs(context) === 0) return false;
+  return hook.sleep === undefined || holdOf(context) === undefined;
+}
 
 /** As in Kubernetes, a new image or new resources end a back-off, since either may be the fix. */
 export function specChanged(context: ContainerContext): boolean {
@@ -183,7 +190,7 @@ export function stopBecause(context: ContainerContext, stopCause: StopCause): Pa
   const { deps, name } = context;
   const hold = stopCause === 'hold' ? holdOf(context) : undefined;
   if (hold !== undefined) {
-    const stop = { killAtMs: deps.time().nowMs + hold.graceMs, waitsForTurn: false, message: hold.message };
+    const stop = { killAtMs: deps.time().nowMs + graceMs(deps.facts.pod), waitsForTurn: false, message: hold.message };
     return { stopCause, stop };
   }
   const byProbe = stopCause === 'startup' || stopCause === 'liveness';

@@ -82,8 +82,7 @@ export const containerMachine = setup({
     hasStarted: ({ context }) => context.started,
     wasReady: ({ context }) => container.reportedStatus(context)?.ready === true,
     isHandingOver: ({ context }) => handoverPauseMs(context.deps) > 0,
-    needsPreStop: ({ context }) =>
-      container.specOf(context).lifecycle?.preStop !== undefined && container.graceLeftMs(context) > 0,
+    needsPreStop: ({ context }) => container.needsPreStop(context),
     isItsTurn: ({ context }) => context.stop?.waitsForTurn !== true,
     shortensGrace: ({ context, event }) => event.type === 'stop' && event.killAtMs < (context.stop?.killAtMs ?? 0),
   },
@@ -322,7 +321,7 @@ export const containerMachine = setup({
       after: { finishDelay: { target: 'finished', actions: 'markFinished' } },
       always: { guard: or([not('isWanted'), not('mayFinish'), 'isRunning']), target: 'deciding' },
     },
-    // The node lets it run again when the disk has room.
+    // The node lets it run again after a pause.
     held: { always: { guard: or([not('isWanted'), not('isHeld'), 'isRunning']), target: 'deciding' } },
     backOff: {
       entry: 'reportBackOff',

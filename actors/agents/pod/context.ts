@@ -36,15 +36,14 @@ export interface KnownContainer {
 
 export interface Trouble { readonly reason: string; readonly message: string }
 
-/** Why the node keeps a pod's containers stopped. They get `graceMs` to end. */
-export interface Hold extends Trouble { readonly graceMs: number }
-
 /** How it ended, where not the exit codes decide: rejected, evicted, or over its deadline. */
 export interface Verdict {
   readonly reason: string;
   readonly message: string;
-  /** The pod isn't at fault, so it gets the DisruptionTarget condition. */
+  /** The node ended the pod for its own reasons, so the pod gets the DisruptionTarget condition. */
   readonly disruption?: true;
+  /** The pod itself made its node short. A Job's pod then gets no such condition, so that it counts as failed. */
+  readonly isCulprit?: true;
   /** The pod itself made its node short of memory. */
   readonly memoryCause?: MemoryCause;
 }
@@ -79,7 +78,8 @@ export interface PodContext {
   /** The last failure while they were `mounting`. */
   mountError?: Partial<Trouble>;
   probes?: ProbeCount[];
-  hold?: Hold | undefined;
+  /** Why the node keeps the pod's containers stopped. */
+  hold?: Trouble | undefined;
 }
 
 export interface PodInput {

@@ -1,5 +1,4 @@
-// Decides when a disk is about to run out, and whose recent growth is filling it. Every amount is of one unit, bytes or
-// inodes.
+// Decides whose recent growth is filling a disk. Every amount is of one unit, bytes or inodes.
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { OpenFile, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
@@ -37,25 +36,19 @@ export interface Culprit {
 }
 
 /**
- * The free space below which a growing writer is stopped. It is well below the eviction threshold for a slow writer,
- * and above it only if the disk would be full almost at once.
- */
-export function stopLine(threshold: number, fallPerMs: number): number {
-  const usual = Math.min(threshold, fallPerMs * sharingLimits.horizonMs);
-  const early = Math.min(2 * threshold, fallPerMs * sharingLimits.earlyHorizonMs);
-  return Math.max(threshold / 4, usual, early);
-}
-
-/** The free space at which a stopped writer restarts. It is clear of disk pressure. */
-export const resumeLine = (threshold: number): number => Math.ceil(1.25 * threshold);
-
-/**
  * The writer to stop, or null if the writers don't account for the disk's loss. `free` is the history of its free
  * space. Only the last part of the fall counts, so that a writer which grew earlier and is steady now is left alone.
+ * That part is at least `fallShare` of what is left.
  */
-export function culpritOf(unit: SpaceUnit, free: Series, now: Sample, writers: readonly Writer[]): Culprit | null {
+export function culpritOf(
+  unit: SpaceUnit,
+  free: Series,
+  now: Sample,
+  writers: readonly Writer[],
+  fallShare = 1 / 2,
+): Culprit | null {
   const growthMin = sharingLimits.growthMin[unit];
-  const fallMin = Math.max(growthMin, now.amount / 2);
+  const fallMin = Math.max(growthMin, now.amount * fallShare);
   const start = free.findLast(({ amount }) => amount - now.amount >= fallMin);
   if (start === undefined || now.atMs - start.atMs > sharingLimits.growthWindowMs) return null;
   const fall = start.amount - now.amount;

@@ -1,29 +1,27 @@
-// Keeps one namespace from filling a disk that another writes to. It stops the pod whose growth is filling the disk,
-// and lets it restart when there is room. A pod that fills its own writable layer or emptyDir is evicted instead, as
-// under disk pressure. None of this needs a quorum.
+// Keeps one namespace from filling a disk that another writes to. When only the reserve is left, it stops the pod whose
+// growth is using it up. It predicts nothing, because databases and compactions grow for a while and then clean up.
+// None of this needs a quorum.
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
-import type { ReachedLimit } from '../../../cluster/objects/records/nodes/reached-limits.ts';
-import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { DiskSpace, DiskSpacePort, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
-import type { Hold, PodContext } from '../pod/context.ts';
+import type { PodContext, Trouble } from '../pod/context.ts';
 import { isCritical } from '../pressure/conditions.ts';
 import { runningIn } from '../pressure/memory-tracker.ts';
-import { culpritOf, resumeLine, stopLine, withSample } from './disk-growth.ts';
-import type { Culprit, Sample, Series } from './disk-growth.ts';
-import { wantedReserve } from './disk-reserve.ts';
-import type { Release } from './disk-reserve.ts';
+import { culpritOf, withSample } from './disk-growth.ts';
+import type { Sample, Series } from './disk-growth.ts';
+import { isFull, reserveSize, roomOn, wantedReserve } from './disk-reserve.ts';
+import type { LastPart } from './disk-reserve.ts';
+import { createWriterStops } from './disk-stops.ts';
 import { createWriterMeter, localClaimsOf } from './disk-writers.ts';
 import type { WriterMeter } from './disk-writers.ts';
-import { isHeld } from './reports.ts';
 import type { LimitReports } from './reports.ts';
 import type { SharingParts } from './parts.ts';
 
 export interface DiskGuard {
   /** Reads the disk and acts. `done` gets the time until the next check. */
   check(done: (pauseMs: number) => void): void;
-  holdOf(uid: string): Hold | undefined;
+  holdOf(uid: string): Trouble | undefined;
 }
 
 /** What is known of the disk's bytes, or of its inodes. */
@@ -33,10 +31,8 @@ interface Gauge {
   /** The free space, with the reserve, each time that the writers were measured. */
   history: Series;
   latest: Sample | null;
-  fallPerMs: number;
-  /** The same, but zero unless the last reading and an earlier one both fell. A single step says nothing of the next. */
-  lastingFallPerMs: number;
-  releasedAtMs: number;
+  /** Infinity while the disk isn't full. */
+  fullSinceMs: number;
 }
 
 export function createDiskGuard(
@@ -47,15 +43,13 @@ export function createDiskGuard(
   reports: LimitReports,
 ): DiskGuard {
   const gauges = { bytes: newGauge('bytes'), inodes: newGauge('inodes') };
+  const stops = createWriterStops(services, host, parts, reports);
   let space: DiskSpace | null = null;
   let freeBytesAtWatch = Infinity;
 
-  const holds = (): ReachedLimit[] => reports.all().filter(isHeld);
-  const isStopped = (uid: string): boolean => holds().some((hold) => hold.uid === uid);
-
   function newGauge(unit: SpaceUnit): Gauge {
     const meter = createWriterMeter(services, host, port, unit, () => judge(gauges[unit]));
-    return { unit, meter, history: [], latest: null, fallPerMs: 0, lastingFallPerMs: 0, releasedAtMs: -Infinity };
+    return { unit, meter, history: [], latest: null, fullSinceMs: Infinity };
   }
 
   /** Shoal's own pods, such as the ingress, are neither stopped nor anybody's neighbour. */
@@ -63,36 +57,43 @@ export function createDiskGuard(
     return [...parts.pods.values()]
       .filter((actor) => actor.holdsResources())
       .map((actor) => actor.context())
-      .filter(({ pod }) => !isCritical(pod) && !isStopped(pod.metadata.uid));
+      .filter(({ pod }) => !isCritical(pod) && !stops.isStopped(pod.metadata.uid));
   }
 
-  function hasNeighbour({ pod: { metadata } }: PodContext): boolean {
-    return tenants().some(
-      ({ pod }) =>
-        pod.metadata.namespace !== metadata.namespace &&
-        (space?.holdsLayers === true || localClaimsOf(services.state(), pod).length > 0),
-    );
+  /** The namespaces that have lately written to this disk. A full disk does no harm to the others. */
+  function writingNamespaces(): Set<string | undefined> {
+    const writing = tenants()
+      .map(({ pod }) => pod)
+      .filter(({ metadata }) => gauges.bytes.meter.hasWritten(metadata.uid))
+      .filter((pod) => space?.holdsLayers === true || localClaimsOf(services.state(), pod).length > 0);
+    return new Set(writing.map(({ metadata }) => metadata.namespace));
   }
 
-  function observe(gauge: Gauge, { free, reserve, capacity, threshold }: DiskSpace): void {
-    const { unit, latest } = gauge;
+  const hasNeighbour = ({ pod }: PodContext): boolean =>
+    writingNamespaces()
+      .values()
+      .some((namespace) => namespace !== pod.metadata.namespace);
+
+  function observe(gauge: Gauge, reading: DiskSpace): void {
+    const { unit } = gauge;
+    const { capacity, threshold } = reading;
     if (capacity[unit] === 0 || threshold[unit] === 0) return;
-    const now = { atMs: services.nowMs(), amount: free[unit] + reserve[unit] };
-    const rate = latest === null ? 0 : (latest.amount - now.amount) / Math.max(1, now.atMs - latest.atMs);
-    gauge.lastingFallPerMs = Math.max(0, Math.min(rate, gauge.fallPerMs));
-    // Writers work in bursts, so the rate rises at once and decays slowly.
-    gauge.fallPerMs = Math.max(rate, (gauge.fallPerMs + rate) / 2, 0);
+    const now = { atMs: services.nowMs(), amount: roomOn(unit, reading) };
     gauge.latest = now;
+    gauge.fullSinceMs = isFull(unit, reading) ? Math.min(gauge.fullSinceMs, now.atMs) : Infinity;
 
     const last = gauge.history.at(-1);
     const step = Math.max(now.amount * sharingLimits.sampleShare, sharingLimits.growthMin[unit] / 4);
-    const isLow = free[unit] < stopLine(threshold[unit], gauge.fallPerMs);
+    const isLow = now.amount < threshold[unit];
     const isOutdated = isLow && now.atMs - (last?.atMs ?? 0) > sharingLimits.growthWindowMs / 4;
     if (last === undefined || Math.abs(last.amount - now.amount) >= step || isOutdated) {
       gauge.history = withSample(gauge.history, now);
       gauge.meter.sample(tenants(), isLow);
       if (unit === 'bytes') freeBytesAtWatch = Infinity;
+      else gauges.bytes.meter.list(tenants());
     }
+    // A file's growth counts from its first listing, and a restarted writer may take the rest before the next sample.
+    if (isLow && gauges.bytes.meter.hasNewContainer(tenants())) gauges.bytes.meter.list(tenants());
     if (unit === 'bytes' && now.amount < sharingLimits.watchThresholds * threshold.bytes) watchWriters(now.amount);
     judge(gauge);
   }
@@ -104,78 +105,39 @@ export function createDiskGuard(
   }
 
   function judge(gauge: Gauge): void {
-    const { unit, latest, history, fallPerMs, lastingFallPerMs } = gauge;
-    if (space === null || latest === null) return;
-    const threshold = space.threshold[unit];
-    const free = space.free[unit];
-    if (free >= stopLine(threshold, lastingFallPerMs)) return;
+    const { unit, latest, history } = gauge;
+    if (space === null || latest === null || latest.amount > reserveSize(unit, space)) return;
     const running = tenants().filter((facts) => runningIn(facts).length > 0);
-    const culprit = culpritOf(unit, history, latest, gauge.meter.writers(running));
+    const writers = gauge.meter.writers(running);
+    const restarted = writers.filter(({ uid }) => stops.wasStopped(uid));
+    // A pod that has restarted may not take a share of the rest each time.
+    const culprit = culpritOf(unit, history, latest, writers) ?? culpritOf(unit, history, latest, restarted, 0);
     const suspects = running.filter((facts) => culprit?.uids.includes(facts.pod.metadata.uid) && hasNeighbour(facts));
     if (culprit === null || suspects.length === 0) return;
-    for (const facts of suspects) stop(facts, culprit, unit, resumeLine(threshold));
-    // The engine is too slow for a disk that won't outlast the grace period by far.
-    if (free < fallPerMs * 5 * sharingLimits.stopGraceMs)
-      for (const { id } of suspects.flatMap(runningIn)) host.ports.pressure?.kill?.(id);
+    stops.stop(suspects, culprit, unit);
     // Another writer is stopped only for what it takes from now on.
     gauge.history = [];
   }
 
-  function stop({ pod }: PodContext, { growth, isEphemeral }: Culprit, unit: SpaceUnit, resumeAt: number): void {
-    const { namespace = '', name, uid } = pod.metadata;
-    const report = { resource: unit, namespace, pod: name, uid, amount: growth };
-    services.trace('eviction', 'writer-stopped', { pod: `${namespace}/${name}`, unit, growth });
-    if (isEphemeral) {
-      const message = `The node was low on resource: ephemeral-storage. The pod had just taken ${mebibytes(growth)}.`;
-      reports.add(report);
-      parts.recorder.event(pod, 'Warning', 'Evicted', message);
-      parts.pods.get(uid)?.evict({ reason: 'Evicted', message, disruption: true }, sharingLimits.stopGraceMs);
-    } else {
-      reports.add({ ...report, resumeAt });
-      parts.recorder.event(pod, 'Warning', 'FillingDisk', holdOf(uid)?.message ?? '');
-      parts.pods.get(uid)?.hold(holdOf(uid));
-    }
-  }
-
-  function holdOf(uid: string): Hold | undefined {
-    const hold = holds().find((each) => each.uid === uid);
-    if (hold?.resumeAt === undefined) return undefined;
-    const room = hold.resource === 'inodes' ? `${hold.resumeAt} inodes` : mebibytes(hold.resumeAt);
-    const message = `The pod was filling a disk that other namespaces write to. It restarts once ${room} are free.`;
-    return { reason: 'WaitingForDiskSpace', message, graceMs: sharingLimits.stopGraceMs };
-  }
-
-  function releaseHolds({ free, reserve, capacity }: DiskSpace): void {
-    for (const hold of holds()) {
-      const unit = hold.resource === 'inodes' ? 'inodes' : 'bytes';
-      const hasRoom = capacity[unit] === 0 || free[unit] + reserve[unit] >= (hold.resumeAt ?? 0);
-      const isRecent = Math.abs(services.wallMs() - hold.atMs) < sharingLimits.holdMsMin;
-      if ((isRecent || !hasRoom) && parts.mayRun(hold.uid)) continue;
-      reports.add({ ...hold, resumeAt: undefined });
-      parts.pods.get(hold.uid)?.hold(undefined);
-    }
-  }
-
-  /** The engine is slow to report an exit on a full disk, but a stopped writer is killed after its grace period. */
-  const hasEnded = ({ atMs }: ReachedLimit): boolean => Math.abs(services.wallMs() - atMs) > sharingLimits.stopGraceMs;
-
-  function releaseOf({ unit, releasedAtMs }: Gauge): Release {
-    if (holds().some((hold) => hold.resource === unit && hasEnded(hold))) return 'all';
-    return services.nowMs() - releasedAtMs >= sharingLimits.reserveReleaseMs ? 'part' : 'nothing';
-  }
-
-  function reserveOf(gauge: Gauge, reading: DiskSpace): number {
-    const wanted = wantedReserve(gauge.unit, reading, releaseOf(gauge));
-    if (wanted < reading.reserve[gauge.unit]) gauge.releasedAtMs = services.nowMs();
-    return wanted;
+  function lastPartOf({ unit, fullSinceMs }: Gauge): LastPart {
+    const stage = stops.stageOf(unit);
+    if (stage !== null) return stage === 'ending' ? 'keep' : 'release';
+    // The pause lets the node find a writer that has filled the disk in one step.
+    if (fullSinceMs < Infinity)
+      return services.nowMs() - fullSinceMs < sharingLimits.reserveReleaseMs ? 'keep' : 'release';
+    return writingNamespaces().size > 1 ? 'keep' : 'release';
   }
 
   function act(reading: DiskSpace): void {
     space = reading;
-    releaseHolds(reading);
+    const restarted = stops.advance(reading);
+    // A pod is stopped again only if it grows again.
+    for (const unit of restarted) gauges[unit].history = [];
     observe(gauges.bytes, reading);
     observe(gauges.inodes, reading);
-    port.setReserve({ bytes: reserveOf(gauges.bytes, reading), inodes: reserveOf(gauges.inodes, reading) });
+    const reserveOf = (unit: SpaceUnit): number =>
+      wantedReserve(unit, reading, restarted.has(unit) ? 'take-back' : lastPartOf(gauges[unit]));
+    port.setReserve({ bytes: reserveOf('bytes'), inodes: reserveOf('inodes') });
   }
 
   /** A node with one namespace is not watched, and gives up no room. */
@@ -188,10 +150,11 @@ export function createDiskGuard(
   }
 
   return {
-    holdOf,
+    holdOf: stops.holdOf,
     check(done) {
       const namespaces = new Set(tenants().map(({ pod }) => pod.metadata.namespace));
-      if (namespaces.size < 2 && holds().length === 0) {
+      const isStopping = stops.stageOf('bytes') !== null || stops.stageOf('inodes') !== null;
+      if (namespaces.size < 2 && !isStopping) {
         rest();
         return done(sharingLimits.cgroupIntervalMs);
       }

@@ -1,24 +1,30 @@
-// Decides the size of the reserve that is released to the neighbours when one program takes the rest of a disk.
+// Sizes the reserve: the last room of a disk, which a writer must leave to its neighbours. The node holds it in files
+// while there is room, so that a program can't take it in one step.
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { DiskSpace, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 
-/**
- * How much of the reserve a full disk may get. After each `part` there is a pause of `nothing`, in which a writer that
- * took that part can be found and stopped. Once it has been, the neighbours get `all`.
- */
-export type Release = 'nothing' | 'part' | 'all';
+/** Bulk writes leave the eviction threshold free, so they never need the room that a smaller reserve takes. */
+export const reserveSize = (unit: SpaceUnit, { capacity, threshold }: DiskSpace): number =>
+  Math.min(capacity[unit] * sharingLimits.reserveShare, sharingLimits.reserveMax[unit], threshold[unit] / 4);
 
-export function wantedReserve(unit: SpaceUnit, space: DiskSpace, release: Release): number {
-  const free = space.free[unit];
-  const held = space.reserve[unit];
-  const threshold = space.threshold[unit];
-  const { reserveShare, reserveMax, reserveParts } = sharingLimits;
-  // Bulk writes leave the eviction threshold free, so they never need the room that a smaller reserve takes.
-  const size = Math.min(space.capacity[unit] * reserveShare, reserveMax[unit], threshold / 4);
-  const part = Math.floor(size / reserveParts);
-  const whole = part * reserveParts;
-  if (free + held - whole > threshold / 2) return whole;
-  if (release === 'all' && free < whole) return 0;
-  return free < part / 2 && release === 'part' ? Math.max(0, held - part) : held;
+/** What would be free if the node held nothing. */
+export const roomOn = (unit: SpaceUnit, { free, reserve }: DiskSpace): number => free[unit] + reserve[unit];
+
+/**
+ * What becomes of the last part of the held reserve. It is kept while a writer that runs might have to be stopped, and
+ * taken back when a stopped one restarts.
+ */
+export type LastPart = 'keep' | 'release' | 'take-back';
+
+/** How much the node should hold. It gives way as the disk fills, so that it makes no write fail. */
+export function wantedReserve(unit: SpaceUnit, space: DiskSpace, lastPart: LastPart): number {
+  const room = roomOn(unit, space);
+  const whole = Math.floor(Math.min(reserveSize(unit, space), sharingLimits.reserveHeldMax[unit]));
+  if (room - whole > space.threshold[unit] / 2) return whole;
+  const last = Math.floor(whole * sharingLimits.reserveLastShare);
+  const wanted = Math.min(space.reserve[unit], Math.max(lastPart === 'release' ? 0 : last, room - whole));
+  return lastPart === 'take-back' ? Math.max(wanted, Math.min(last, Math.floor(room / 2))) : wanted;
 }
+
+export const isFull = (unit: SpaceUnit, { free }: DiskSpace): boolean => free[unit] < sharingLimits.growthMin[unit] / 4;

@@ -20,9 +20,15 @@ import type { Series, Writer } from './disk-growth.ts';
 export interface WriterMeter {
   /** Begins to measure these pods. Open files are listed at once, and each claim is walked when its turn comes. */
   sample(pods: readonly PodContext[], isUrgent: boolean): void;
+  /** Only lists the open files, and counts what the pods have written. */
+  list(pods: readonly PodContext[]): void;
+  /** Whether one of these pods has a container that no listing has covered. */
+  hasNewContainer(pods: readonly PodContext[]): boolean;
   /** Short writes escape a single listing, so this looks longer at the pods that may be filling a folder of the node. */
   watch(pods: readonly PodContext[]): void;
   writers(pods: readonly PodContext[]): Writer[];
+  /** Whether the pod has written lately, even if it hasn't grown. Only the meter of bytes knows. */
+  hasWritten(uid: string): boolean;
 }
 
 /** The handles of the local claims that the pod may write to. */
@@ -70,6 +76,8 @@ export function createWriterMeter(
   let createdIn = new Map<string, Map<string, number>>();
   let openFiles: readonly OpenFile[] = [];
   let fileSizes = new Map<string, Series>();
+  /** By pod UID, so that it outlasts a container that has crashed on the full disk. */
+  const wroteAtMs = new Map<string, number>();
   let isListing = false;
   let isWatching = false;
   const handlesOf = ({ pod }: PodContext): string[] => localClaimsOf(services.state(), pod);
@@ -77,6 +85,8 @@ export function createWriterMeter(
   const sizesOf = (files: readonly OpenFile[]): Series[] =>
     [...new Set(files.map(({ id }) => id))].map((id) => fileSizes.get(id) ?? []);
 
+  const filesOf = (facts: PodContext): OpenFile[] =>
+    openFiles.filter(({ container }) => containersOf(facts).includes(container));
   const writtenBy = (facts: PodContext): Series[] => containersOf(facts).map((id) => written.get(id) ?? []);
   const walkedSizes = (place: string): Series => places.get(place)?.sizes ?? [];
 
@@ -121,6 +131,7 @@ export function createWriterMeter(
   }
 
   function listOpenFiles(pods: readonly PodContext[]): void {
+    if (isListing) return;
     const atMs = services.nowMs();
     isListing = true;
     const op = host.expect('diskSpace', sharingLimits.callTimeoutMs, (reply) => {
@@ -135,9 +146,21 @@ export function createWriterMeter(
       );
       const totals = Object.entries(reply?.written ?? {});
       written = new Map(totals.map(([id, amount]) => [id, withSample(written.get(id) ?? [], { atMs, amount })]));
+      noteWrites(pods, atMs);
       measured();
     });
     port.listOpenFiles(op, pods.flatMap(containersOf));
+  }
+
+  function noteWrites(pods: readonly PodContext[], atMs: number): void {
+    for (const [uid, lastMs] of wroteAtMs) if (atMs - lastMs > sharingLimits.growthWindowMs) wroteAtMs.delete(uid);
+    for (const facts of pods) {
+      const sizes = [...sizesOf(filesOf(facts)), ...handlesOf(facts).map(walkedSizes)];
+      const counts = writtenBy(facts);
+      // As with an engine in a virtual machine, whose processes can't be seen.
+      const isUnknown = counts.some((series) => series.length === 0);
+      if (isUnknown || [...counts, ...sizes].some(hasJustChanged)) wroteAtMs.set(facts.pod.metadata.uid, atMs);
+    }
   }
 
   function startWalks(): void {
@@ -165,6 +188,9 @@ export function createWriterMeter(
 
   return {
     watch,
+    list: listOpenFiles,
+    hasNewContainer: (pods) => pods.flatMap(containersOf).some((id) => !createdIn.has(id)),
+    hasWritten: (uid) => wroteAtMs.has(uid),
     sample(pods, isUrgent) {
       const wanted = new Set([...pods.flatMap(handlesOf), ...pods.flatMap(foldersOf)]);
       for (const place of places.keys()) if (!wanted.has(place)) places.delete(place);
@@ -174,12 +200,11 @@ export function createWriterMeter(
         if (!walked.isWalking && (isUrgent || services.nowMs() >= walked.restsUntilMs)) due.add(place);
       }
       startWalks();
-      if (unit === 'bytes' && !isListing) listOpenFiles(pods);
+      if (unit === 'bytes') listOpenFiles(pods);
     },
     writers: (pods) =>
       pods.map((facts) => {
-        const containers = containersOf(facts);
-        const own = openFiles.filter(({ container }) => containers.includes(container));
+        const own = filesOf(facts);
         return {
           uid: facts.pod.metadata.uid,
           claims: handlesOf(facts).map(walkedSizes),
@@ -192,4 +217,9 @@ export function createWriterMeter(
         };
       }),
   };
+}
+
+function hasJustChanged(series: Series): boolean {
+  const [before, last] = series.slice(-2);
+  return before !== undefined && last !== undefined && last.amount !== before.amount;
 }

@@ -1,7 +1,7 @@
 // What the guards of a node's shared resources need from the kubelet.
 
 import type { Recorder } from '../../core/recorder.ts';
-import type { Hold, PodContext, Verdict } from '../pod/context.ts';
+import type { PodContext, Trouble, Verdict } from '../pod/context.ts';
 
 export interface SharingParts {
   /** By UID. */
@@ -15,6 +15,6 @@ export interface SharingParts {
 interface GuardedPod {
   context(): PodContext;
   holdsResources(): boolean;
-  hold(hold: Hold | undefined): void;
+  hold(hold: Trouble | undefined): void;
   evict(verdict: Verdict, graceMs: number): void;
 }

@@ -55,4 +55,4 @@ export function createLimitReports(services: PeerServices): LimitReports {
   };
 }
 
-export const isHeld = ({ resumeAt }: ReachedLimit): boolean => resumeAt !== undefined;
+export const isHeld = (limit: ReachedLimit): boolean => limit.isHeld === true;

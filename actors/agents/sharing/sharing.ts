@@ -3,7 +3,7 @@
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { PeerServices } from '../../core/services.ts';
-import type { Hold } from '../pod/context.ts';
+import type { Trouble } from '../pod/context.ts';
 import { createCgroupGuard } from './cgroup-guard.ts';
 import { createDiskGuard } from './disk-guard.ts';
 import type { SharingParts } from './parts.ts';
@@ -12,7 +12,7 @@ import { createLimitReports } from './reports.ts';
 export interface Sharing {
   /** Call it before any pod is adopted, so that a stopped writer stays stopped. */
   start(): void;
-  holdOf(uid: string): Hold | undefined;
+  holdOf(uid: string): Trouble | undefined;
   /** The pod is about to get a container. Its namespace's cgroup may be new, and then has no limits yet. */
   starting(uid: string): void;
   stop(): void;

@@ -36,7 +36,7 @@ function reachedLimitProblems(state: State): Problem[] {
   const worstFirst = list<Node>(state, resources.nodes)
     .flatMap((node) => reachedLimitsOn(node).map((limit) => ({ ...limit, node: node.metadata.name })))
     .filter(({ namespace }) => get(state, objectKey(resources.namespaces, '', namespace)) !== null)
-    .sort((a, b) => Number(b.resumeAt !== undefined) - Number(a.resumeAt !== undefined) || b.atMs - a.atMs);
+    .sort((a, b) => Number(b.isHeld === true) - Number(a.isHeld === true) || b.atMs - a.atMs);
   const problems = new Map<string, Problem>();
   for (const limit of worstFirst) {
     const { namespace, node, resource } = limit;
@@ -58,31 +58,31 @@ function processMessage({ namespace, pod, amount }: ReachedLimit, node: string):
 }
 
 function diskMessage(limit: ReachedLimit, node: string, all: readonly LimitOnNode[]): string {
-  const { resource, namespace, pod, amount, resumeAt } = limit;
+  const { resource, namespace, pod, amount, pauseMs, isHeld } = limit;
   const show = (count: number): string => (resource === 'inodes' ? `${count} inodes` : mebibytes(count));
   const larger = all.find(
     (other) =>
       other.node === node &&
       other.resource === resource &&
       other.namespace !== namespace &&
-      other.resumeAt !== undefined &&
+      other.pauseMs !== undefined &&
       other.amount >= amount * blameRatio,
   );
+  const next =
+    isHeld === true
+      ? `It restarts after a pause of ${(pauseMs ?? 0) / 1000} s, and is stopped again if it keeps growing.`
+      : 'It, or its replacement, may run again.';
   // The project's own people read this, so it doesn't name the other.
-  if (larger !== undefined && resumeAt !== undefined) {
+  if (larger !== undefined && pauseMs !== undefined) {
     return (
       `Another project took ${show(larger.amount)} of the disk of ${node}, and was stopped. The pod ${pod} of ${namespace} ` +
-      `was using up the rest, so it was stopped too. It restarts once ${show(resumeAt)} are free. ` +
+      `was using up the rest, so it was stopped too. ${next} ` +
       "An administrator should enlarge the disk, or delete some of that other project's data."
     );
   }
-  const cause =
-    `The project ${namespace} was filling the disk of ${node}, which other projects write to. ` +
-    `Its pod ${pod} had just taken ${show(amount)}, and was ${resumeAt === undefined ? 'stopped or evicted' : 'stopped'}.`;
-  if (resumeAt === undefined)
-    return `${cause} It, or its replacement, may run again. Find what grew, such as a log that is deleted but still open, or enlarge the disk.`;
   return (
-    `${cause} It restarts once ${show(resumeAt)} are free. Enlarge the disk, or delete some of the project's data, ` +
-    `for example in \`shoal compose -p ${namespace} run --entrypoint sh SERVICE\`.`
+    `The project ${namespace} was filling the disk of ${node}, which other projects write to. ` +
+    `Its pod ${pod} had just taken ${show(amount)}, and was ${pauseMs === undefined ? 'evicted' : 'stopped'}. ${next} ` +
+    'Find what grew, such as a query or a log that is deleted but still open, or enlarge the disk.'
   );
 }

@@ -20,8 +20,10 @@ export interface ReachedLimit {
   readonly atMs: number;
   /** How much of the disk the pod had recently taken, or the namespace's limit of processes. */
   readonly amount: number;
-  /** Set while the pod stays stopped: it restarts once the disk has this much free. */
-  readonly resumeAt?: number | undefined;
+  /** How long the pod stays, or stayed, stopped. Absent if it was evicted. */
+  readonly pauseMs?: number | undefined;
+  /** Set until that pause is over. */
+  readonly isHeld?: true | undefined;
 }
 
 /** Users can edit a Node, so what isn't a valid entry is skipped. */
@@ -37,12 +39,12 @@ export function reachedLimitsOn(node: Node | null): readonly ReachedLimit[] {
 }
 
 function isReachedLimit(value: Partial<Record<keyof ReachedLimit, unknown>> | null): boolean {
-  const { resource, namespace, pod, uid, atMs, amount, resumeAt = 0 } = value ?? {};
+  const { resource, namespace, pod, uid, atMs, amount, pauseMs = 0 } = value ?? {};
   const isName = (name: unknown): boolean => typeof name === 'string' && /^[\w.-]{0,253}$/.test(name);
   const isCount = (count: unknown): boolean => Number.isSafeInteger(count) && Number(count) >= 0;
   return (
     limitedResources.some((each) => each === resource) &&
     [namespace, pod, uid].every(isName) &&
-    [atMs, amount, resumeAt].every(isCount)
+    [atMs, amount, pauseMs].every(isCount)
   );
 }

@@ -12,9 +12,21 @@ const mib = 2 ** 20;
 function startDisk(...namespaces) {
   const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
   Object.assign(disk, { writtenMib: {}, folderMib: 0, listings: 0, watches: 0, walked: new Set() });
+  // The shop commits all the time, without growing.
+  Object.assign(disk, { rewriting: ['shop'], suspended: new Set(), killed: [], failedWrites: 0 });
   const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
-  const fileOf = (name) => ({ container: node.containerOf(name, 'db'), id: name, bytes: disk.fileMib[name] * mib });
+  const runningContainers = () => node.world.host.inspect().containers.filter(({ state }) => state === 'running');
+  const runningNamespaces = () => new Map(runningContainers().map(({ id, pod }) => [id, pod.namespace]));
+  const containerOf = (name) => runningContainers().find(({ pod }) => pod.namespace === name)?.id;
+  const isRunning = (name) => containerOf(name) !== undefined;
+  const mayWrite = (name) => isRunning(name) && ![...disk.suspended, ...disk.killed].includes(containerOf(name));
+  const fileOf = (name) => ({ container: containerOf(name), id: name, bytes: disk.fileMib[name] * mib });
   const node = startNode((reply) => ({
+    pressure: {
+      measure() {},
+      suspend: (id, isSuspended) => disk.suspended[isSuspended ? 'add' : 'delete'](id),
+      kill: (id) => disk.killed.push(id),
+    },
     volumes: { skipsEtcFiles: true, call: (op) => reply(op, { ok: true, path: '/media', pods: [] }) },
     diskSpace: {
       read: (op) =>
@@ -27,14 +39,12 @@ function startDisk(...namespaces) {
             holdsLayers: true,
           },
         }),
-      listOpenFiles(op) {
-        const files = Object.keys(disk.fileMib).map((name) => ({
-          ...fileOf(name),
-          ageMs: 1e9,
-          isEphemeral: name === 'tmp',
-        }));
+      listOpenFiles(op, containers) {
+        const files = Object.keys(disk.fileMib)
+          .filter(isRunning)
+          .map((name) => ({ ...fileOf(name), ageMs: 1e9, isEphemeral: name === 'tmp' }));
         // A pod that creates many files has one of them open at every third listing.
-        if (disk.creator !== undefined && ++disk.listings % 3 === 0)
+        if (disk.creator !== undefined && isRunning(disk.creator) && ++disk.listings % 3 === 0)
           files.push({
             ...fileOf(disk.creator),
             id: `new-${disk.listings}`,
@@ -42,7 +52,7 @@ function startDisk(...namespaces) {
             ageMs: 9,
             mountRoot: '/media',
           });
-        const written = Object.entries(disk.writtenMib).map(([name, size]) => [fileOf(name).container, size * mib]);
+        const written = containers.map((id) => [id, (disk.writtenMib[runningNamespaces().get(id)] ?? 0) * mib]);
         reply(op, { files, written: Object.fromEntries(written) }, 30);
       },
       watchOpenFiles(op, containers, forMs) {
@@ -63,13 +73,14 @@ function startDisk(...namespaces) {
   for (const name of namespaces) disk.fileMib[name] = 2_000;
 
   /** Each namespace writes at its rate in MiB/s while its pod runs. The host writes in any case. */
-  function write(rates, seconds) {
-    for (let step = 0; step < seconds * 10; step++) {
+  function write(rates, seconds, isDone = () => false) {
+    for (let step = 0; step < seconds * 10 && !isDone(); step++) {
+      for (const busy of disk.rewriting) disk.writtenMib[busy] = (disk.writtenMib[busy] ?? 0) + 10;
       for (const [name, rate] of Object.entries(rates)) {
-        if (name !== 'host' && !node.line(name, 'db').includes('main=running')) continue;
+        if (name !== 'host' && !mayWrite(name)) continue;
         const written = Math.min(rate / 10, freeBytes() / mib);
+        if (written < rate / 10) disk.failedWrites += 1;
         disk.freeMib -= written;
-        for (const busy of disk.rewriting ?? []) disk.writtenMib[busy] = (disk.writtenMib[busy] ?? 0) + 10;
         if (name in disk.fileMib) disk.fileMib[name] += written;
         else disk.folderMib += written;
         if (name !== 'host') disk.writtenMib[name] = (disk.writtenMib[name] ?? 0) + written;
@@ -79,49 +90,128 @@ function startDisk(...namespaces) {
     }
   }
 
+  function writeUntil(name, line, rates) {
+    const hasLine = () => node.line(name, 'db').includes(line);
+    write(rates, 1_000, hasLine);
+    assert.ok(hasLine(), `${name} is ${node.line(name, 'db')}`);
+  }
+
+  /** Its program ignores the stop signal, and has one open file. */
+  function addStubborn(name, more = {}) {
+    const container = { name: 'main', image: 'app:1', env: [{ name: 'SIM_IGNORE_TERM', value: '1' }], ...more };
+    node.addPod(name, 'db', { containers: [container], terminationGracePeriodSeconds: 30 });
+    disk.fileMib[name] = 0;
+  }
+
   /** Its pod writes many files to the node's /media, and has none open for long. So does the host. */
   function addFolderUser(name) {
     const containers = [{ name: 'main', image: 'app:1', volumeMounts: [{ name: 'm', mountPath: '/m' }] }];
     node.addPod(name, 'db', { containers, volumes: [{ name: 'm', hostPath: { path: '/var/lib/media/' } }] });
   }
-  return { ...node, disk, write, addFolderUser };
+  return { ...node, disk, write, writeUntil, addFolderUser, addStubborn, isRunning };
 }
 
 const running = 'db Running Ready main=running';
 const stopped = 'db Running main=WaitingForDiskSpace';
 
+const waiting = 'WaitingForDiskSpace';
+const stopCalls = (world) => world.story().filter((line) => line.includes('call stop-container'));
+
 for (const rate of [5, 50, 500]) {
-  test(`a writer of ${rate} MiB/s is stopped before the disk is full, and its steady neighbour is not`, () => {
-    const { write, disk, line, problems } = startDisk('shop', 'logs');
-    write({ shop: 0.1, logs: rate }, 4_000 / rate + 30);
-    assert.is(line('logs', 'db'), stopped);
+  test(`a writer of ${rate} MiB/s is stopped at the reserve, and its steady neighbour is not`, () => {
+    const { writeUntil, disk, line, problems } = startDisk('shop', 'logs');
+    writeUntil('logs', waiting, { shop: 0.1, logs: rate });
     assert.is(line('shop', 'db'), running);
-    assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
-    assert.ok(disk.freeMib < Math.max(500, 3 * rate), `it was stopped with ${disk.freeMib} MiB free`);
+    assert.equal([disk.failedWrites, disk.killed], [0, []]);
+    assert.ok(disk.freeMib > 100 && disk.freeMib <= 200, `it was stopped with ${disk.freeMib} MiB free`);
     assert.equal(
       problems().map(({ reason, subject }) => `${reason} ${subject}`),
       ['DiskWriterStopped namespace/logs'],
     );
-    assert.match(problems()[0].message, /It restarts once .* are free.*shoal compose -p logs run/);
+    assert.match(problems()[0].message, 'It restarts after a pause of 20 s');
+  });
+
+  test(`at ${rate} MiB/s, a compaction that leaves the reserve free runs to its end`, () => {
+    const { write, disk, line, problems } = startDisk('shop', 'compacts');
+    write({ compacts: rate }, 3_750 / rate);
+    write({}, 10);
+    write({ compacts: -37_500 }, 0.1);
+    write({}, 10);
+    assert.equal([line('compacts', 'db'), disk.failedWrites, problems()], [running, 0, []]);
+    assert.is(disk.reserve.bytes, 200 * mib);
+  });
+
+  test(`beside a neighbour that writes nothing, a writer of ${rate} MiB/s gets the whole disk`, () => {
+    const { write, disk, line, problems } = startDisk('page', 'query');
+    write({ query: rate }, 4_000 / rate);
+    assert.equal([disk.freeMib, disk.failedWrites], [0, 0]);
+    write({ query: rate }, 10);
+    assert.equal([line('query', 'db'), problems()], [running, []]);
   });
 }
 
-test('a stopped writer stays stopped when the peer restarts, and runs again when there is room', () => {
-  const { write, disk, line, problems, world } = startDisk('shop', 'logs');
-  write({ logs: 100 }, 60);
-  world.killPeer();
-  world.startPeer();
-  world.run(30_000);
-  assert.is(line('logs', 'db'), stopped);
-  disk.freeMib = 2_000;
-  world.run(10_000);
-  assert.is(line('logs', 'db'), `${running}(1)`);
+test('a stopped pod restarts although no room was made, and stays up while it cleans up', () => {
+  const { write, writeUntil, disk, line, problems, world } = startDisk('shop', 'query');
+  writeUntil('query', waiting, { query: 100 });
+  write({}, 15);
+  assert.is(line('query', 'db'), stopped);
+  write({}, 10);
+  assert.ok(disk.freeMib <= 200);
+  write({ query: 0.1 }, 60);
+  write({ query: -30_000 }, 0.1);
+  write({}, 60);
+  assert.is(line('query', 'db'), `${running}(1)`);
   assert.match(problems()[0].message, 'may run again');
   world.killPeer();
   world.run(3_600_000);
   world.startPeer();
   world.run(5_000);
   assert.equal(problems(), []);
+});
+
+test('a pod that grows again is stopped again, for twice as long, even across restarts of the peer', () => {
+  const { writeUntil, disk, problems, world } = startDisk('shop', 'logs');
+  for (const seconds of [20, 40, 80]) {
+    writeUntil('logs', waiting, { logs: 20 });
+    const stoppedAtMs = world.nowMs();
+    world.killPeer();
+    world.startPeer();
+    assert.match(problems()[0].message, new RegExp(`had just taken 3\\d{3}Mi.*a pause of ${seconds} s`));
+    writeUntil('logs', 'main=running', {});
+    assert.is(Math.round((world.nowMs() - stoppedAtMs) / 10_000) * 10, seconds);
+  }
+  assert.is(disk.failedWrites, 0);
+  assert.ok(disk.freeMib > 80, `${disk.freeMib} MiB are left`);
+});
+
+test('a writer that takes all it can at each restart leaves its neighbours some room each time', () => {
+  const { write, writeUntil, disk } = startDisk('shop', 'logs');
+  writeUntil('logs', waiting, { logs: 100 });
+  writeUntil('logs', 'main=running', {});
+  write({}, 1);
+  writeUntil('logs', waiting, { logs: 5_000 });
+  write({}, 1);
+  assert.equal([disk.freeMib, disk.reserve.bytes], [50, 0]);
+});
+
+test('a program gets its signal at once and its whole grace period, unless it goes on filling the disk', () => {
+  const { write, disk, line, world, addStubborn, isRunning } = startDisk('shop');
+  addStubborn('slow', { lifecycle: { preStop: { sleep: { seconds: 5 } } } });
+  write({ slow: 100 }, 60, () => disk.suspended.size > 0);
+  write({}, 0.2);
+  assert.match(stopCalls(world).join(), /grace 30s$/);
+  // It writes a last checkpoint.
+  write({ slow: 1 }, 28);
+  assert.equal([isRunning('slow'), disk.suspended.size, disk.killed], [true, 0, []]);
+  write({}, 10);
+  assert.is(line('slow', 'db'), `${running}(1)`);
+});
+
+test('a program that ignores its signal and keeps growing is killed before the disk is full', () => {
+  const { write, disk, world, addStubborn } = startDisk('shop');
+  addStubborn('logs');
+  write({ logs: 200 }, 60, () => disk.killed.length > 0);
+  assert.equal([stopCalls(world).length, disk.killed.length, disk.failedWrites], [1, 1, 0]);
 });
 
 test('a pod that fills its writable layer is evicted, since stopping it would make no room', () => {
@@ -132,13 +222,12 @@ test('a pod that fills its writable layer is evicted, since stopping it would ma
   assert.is(problems()[0].subject, 'namespace/tmp');
 });
 
-test('a burst that fits is not stopped, nor is one step that leaves little room', () => {
-  const { write, line } = startDisk('shop', 'copy');
-  write({ copy: 1_000 }, 2.4);
-  write({}, 10);
-  write({ copy: 9_000 }, 0.1);
-  write({}, 10);
-  assert.is(line('copy', 'db'), running);
+test('a pod that never restarts is evicted, so that it has failed whatever its exit code', () => {
+  const { write, line, disk, addPod } = startDisk('shop');
+  addPod('export', 'db', { restartPolicy: 'Never' });
+  disk.fileMib.export = 0;
+  write({ export: 100 }, 60);
+  assert.match(line('export', 'db'), 'Failed Evicted');
 });
 
 test('a claim that several pods mount counts once, and they are stopped together unless one has the file open', () => {
@@ -157,8 +246,8 @@ test('a writer is stopped without a quorum', () => {
   const { write, world } = startDisk('shop', 'logs');
   world.cutOff(true);
   world.story();
-  write({ logs: 100 }, 37);
-  assert.is(world.story().filter((line) => line.includes('call stop-container')).length, 1);
+  write({ logs: 100 }, 45);
+  assert.is(stopCalls(world).length, 1);
 });
 
 test('a lone namespace may fill the disk, and gives up no room', () => {
@@ -183,20 +272,20 @@ test('no pod is stopped for what the host writes, even one that grew before', ()
 });
 
 test('a pod that fills a folder of the node is stopped, and not another that mounts it', () => {
-  const { write, line, disk, addFolderUser } = startDisk('shop');
+  const { writeUntil, line, disk, addFolderUser } = startDisk('shop');
   addFolderUser('batch');
   addFolderUser('app');
   Object.assign(disk, { creator: 'batch', rewriting: ['app'] });
-  write({ batch: 40 }, 130);
+  writeUntil('batch', waiting, { batch: 40 });
   assert.equal([line('batch', 'db'), line('app', 'db'), line('shop', 'db')], [stopped, running, running]);
   assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
 });
 
 test('a pod whose writes are too short for any listing is watched, and stopped', () => {
-  const { write, line, disk, addFolderUser } = startDisk('shop');
+  const { writeUntil, line, disk, addFolderUser } = startDisk('shop');
   addFolderUser('batch');
-  Object.assign(disk, { briefCreators: ['batch'], rewriting: ['shop'] });
-  write({ batch: 140 }, 60);
+  disk.briefCreators = ['batch'];
+  writeUntil('batch', waiting, { batch: 140 });
   assert.equal([line('batch', 'db'), line('shop', 'db'), disk.watches], [stopped, running, 1]);
   assert.ok(disk.leastMib > 100, `${disk.leastMib} MiB were left`);
 });
@@ -205,11 +294,12 @@ test('replicas that fill one folder together are stopped, and not a steady pod t
   const { write, line, disk, addFolderUser } = startDisk('shop');
   for (const name of ['a', 'b', 'c', 'app']) addFolderUser(name);
   Object.assign(disk, { briefCreators: ['a', 'b', 'c'], rewriting: ['app'] });
-  write({ a: 10, b: 10, c: 10 }, 200);
-  assert.equal(
-    ['a', 'b', 'c', 'app'].map((name) => line(name, 'db')),
-    [stopped, stopped, stopped, running],
-  );
+  const seen = new Set();
+  write({ a: 10, b: 10, c: 10 }, 200, () => {
+    for (const name of ['a', 'b', 'c', 'app']) if (line(name, 'db').includes(waiting)) seen.add(name);
+    return seen.size === 3;
+  });
+  assert.equal([...seen].sort(), ['a', 'b', 'c']);
   assert.ok(disk.leastMib > 0);
 });
 
@@ -218,15 +308,15 @@ test("no pod is stopped for what the host writes to its folder, and an idle pod'
   addFolderUser('player');
   write({ host: 40 }, 50);
   assert.is(disk.walked.size, 0);
-  disk.rewriting = ['player'];
+  disk.rewriting.push('player');
   write({ host: 40 }, 60);
   assert.equal([line('player', 'db'), [...disk.walked]], [running, ['/var/lib/media/']]);
 });
 
 test('a project that only used up what another had left is not told to delete its data', () => {
-  const { write, problems } = startDisk('shop', 'forge', 'noisy');
-  write({ noisy: 100 }, 60);
-  write({ forge: 5 }, 60);
+  const { writeUntil, problems } = startDisk('shop', 'forge', 'noisy');
+  writeUntil('noisy', waiting, { noisy: 100 });
+  writeUntil('forge', waiting, { forge: 5 });
   const messageOf = (name) => problems().find(({ namespace }) => namespace === name).message;
   assert.match(messageOf('noisy'), /^The project noisy was filling .* had just taken 3\d{3}Mi/);
   assert.match(messageOf('forge'), /^Another project took 3\d{3}Mi .* that other project's data\.$/);
@@ -235,7 +325,7 @@ test('a project that only used up what another had left is not told to delete it
 
 test('two writers are both stopped', () => {
   const { write, line, disk } = startDisk('shop', 'a', 'b');
-  write({ a: 20, b: 20, shop: 0.1 }, 130);
+  write({ a: 20, b: 20, shop: 0.1 }, 105);
   assert.equal([line('a', 'db'), line('b', 'db'), line('shop', 'db')], [stopped, stopped, running]);
   assert.ok(disk.leastMib > 0);
 });
@@ -247,7 +337,7 @@ test('a program that takes the rest in one step is stopped, and then the whole r
   assert.is(disk.reserve.bytes, 200 * mib);
   write({ logs: 1e6 }, 0.1);
   world.run(700);
-  assert.is(disk.reserve.bytes, 150 * mib);
+  assert.ok(disk.reserve.bytes <= 50 * mib);
   world.run(5_000);
   assert.is(line('logs', 'db'), stopped);
   assert.is(disk.reserve.bytes, 0);
