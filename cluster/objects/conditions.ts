@@ -55,8 +55,9 @@ export function disrupted(pod: Pod, reason: string, message: string, nowWallMs: 
   return conditions === pod.status?.conditions ? pod : { ...pod, status: { ...pod.status, conditions } };
 }
 
+/** A pod that caused its own eviction may lack the condition. */
 export const isDisrupted = ({ status }: Pod): boolean =>
-  conditionOf(status?.conditions, 'DisruptionTarget')?.status === 'True';
+  status?.reason === 'Evicted' || conditionOf(status?.conditions, 'DisruptionTarget')?.status === 'True';
 
 export const isReadyNode = ({ status }: Node): boolean => conditionOf(status?.conditions, 'Ready')?.status === 'True';
 

@@ -4,6 +4,7 @@
 
 import { memoryShortageCondition } from '../../../cluster/objects/records/memory/memory-evictions.ts';
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
+import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type {
   Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus,
 } from '../../../cluster/objects/types.ts';
@@ -212,7 +213,9 @@ function conditionsOf(
   const containersReady = ready([...sidecars, ...regular], verdict === null ? phase : 'Failed');
   set({ type: 'Ready', ...containersReady.status === 'True' ? gatesPassed(pod, before) : containersReady });
   set({ type: 'ContainersReady', ...containersReady });
-  if (verdict?.disruption === true) {
+  // A Job's failure policy takes the condition as a reason to run the pod again.
+  const hasFailedItsJob = verdict?.isCulprit === true && controllerOf(pod)?.kind === 'Job';
+  if (verdict?.disruption === true && !hasFailedItsJob) {
     set({ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message: verdict.message });
   }
   if (verdict?.memoryCause !== undefined) {

@@ -17,7 +17,9 @@ export function killedByKernel(pods: readonly PodContext[], nowWallMs: number): 
     const killed = containers.find(({ fact }) => ranNodeOut(fact, nowWallMs));
     if (killed === undefined || isCritical(pod) || controllerOf(pod)?.kind !== 'ReplicaSet') return [];
     const message = `The node was low on resource: memory. The kernel killed container ${killed.fact.name}, which has no memory limit.`;
-    return [{ pod, verdict: { reason: 'Evicted', message, disruption: true, memoryCause: 'DoesNotFit' } }];
+    return [
+      { pod, verdict: { reason: 'Evicted', message, disruption: true, isCulprit: true, memoryCause: 'DoesNotFit' } },
+    ];
   });
 }
 

@@ -86,7 +86,10 @@ export function victimOf(
     `The node was low on resource: ${resource}. ` +
     `Threshold quantity: ${show(threshold)}, available: ${show(available)}.` +
     (inBytes ? ` The pod was using ${show(used)}, request is ${show(used - excess)}.` : '');
-  return { pod, verdict: withGrowth({ reason: 'Evicted', message, disruption: true }, growth) };
+  const verdict = withGrowth({ reason: 'Evicted', message, disruption: true }, growth);
+  // Growth is known only for memory. Otherwise the pod is the cause if, within its request, nothing would be missing.
+  const isCulprit = resource === 'memory' ? verdict.memoryCause !== undefined : excess >= threshold - available;
+  return { pod, verdict: isCulprit ? { ...verdict, isCulprit } : verdict };
 }
 
 function withGrowth(verdict: Verdict, growth: Growth | undefined): Verdict {

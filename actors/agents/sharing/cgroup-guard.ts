@@ -122,7 +122,9 @@ export function createCgroupGuard(
       `and its namespace had reached the ${report.amount} that the node can spare.`;
     evictedAtMs.set(namespace, services.nowMs());
     parts.recorder.event(pod, 'Warning', 'Evicted', message);
-    parts.pods.get(uid)?.evict({ reason: 'Evicted', message, disruption: true }, pressureLimits.evictionGraceMs);
+    parts.pods
+      .get(uid)
+      ?.evict({ reason: 'Evicted', message, disruption: true, isCulprit: true }, pressureLimits.evictionGraceMs);
     reports.add({ ...report, pod: name, uid });
   }
 
