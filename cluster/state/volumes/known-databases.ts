@@ -18,6 +18,8 @@ interface KnownDatabase {
   /** Match the mounts and variables through which it can get such settings unseen. */
   readonly riskyMount?: RegExp;
   readonly riskyVariable?: RegExp;
+  /** A variable that holds further arguments. */
+  readonly argumentsVariable?: string;
 }
 
 const knownDatabases: readonly KnownDatabase[] = [
@@ -28,6 +30,10 @@ const knownDatabases: readonly KnownDatabase[] = [
     mountPaths: /^\/var\/lib\/postgresql(\/data|\/\d+\/docker)?$/,
     variable: 'PGDATA',
     riskyArgument: /^-F$|(fsync|full[_-]page[_-]writes|archive[_-]command|config[_-]file)=/i,
+    // initdb copies the sample in the shared folder to postgresql.conf.
+    riskyMount: /postgresql(\.auto)?\.conf|\/conf\.d(\/|$)|^\/usr(\/local)?\/share\/postgresql(\/\d+)?\/?$/,
+    riskyVariable: /^POSTGRES_INITDB_ARGS_FILE$/,
+    argumentsVariable: 'POSTGRES_INITDB_ARGS',
   },
   {
     name: 'MariaDB',
@@ -68,8 +74,14 @@ function mayNotSync(
   return (
     [...command, ...args].some((word) => known.riskyArgument.test(word) || hiddenSetting.test(word)) ||
     volumeMounts.some(({ mountPath }) => known.riskyMount?.test(mountPath)) ||
-    env.some(({ name }) => known.riskyVariable?.test(name))
+    env.some(({ name }) => known.riskyVariable?.test(name)) ||
+    env.some((variable) => variable.name === known.argumentsVariable && hasRiskyArguments(variable, known))
   );
+}
+
+/** A value that comes from elsewhere, wholly or in part, may hold any argument. */
+function hasRiskyArguments({ value = '', valueFrom }: EnvVar, known: KnownDatabase): boolean {
+  return valueFrom !== undefined || value.includes('$') || known.riskyArgument.test(value);
 }
 
 /** The same image also runs dumps and scripts. Its entrypoint takes a first argument with a dash for the server's. */

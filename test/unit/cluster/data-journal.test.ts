@@ -54,6 +54,36 @@ test('a server that may not sync what it writes keeps the journal', () => {
     assert.is(databaseAt({ image: 'postgres:17', ...fields }, data), null, JSON.stringify(fields));
 });
 
+test('PostgreSQL keeps the journal if a mount or a variable can give it settings', () => {
+  const mounting = (mountPath) => ({ volumeMounts: [{ name: 'other', mountPath }] });
+  const initdb = (source) => ({ env: [{ name: 'POSTGRES_INITDB_ARGS', ...source }] });
+  const found = (fields, inherited) => databaseAt({ image: 'postgres:17', ...fields }, data, inherited);
+  for (const fields of [
+    mounting(`${data}/postgresql.conf`),
+    mounting(`${data}/postgresql.auto.conf`),
+    mounting(`${data}/conf.d`),
+    mounting('/usr/share/postgresql/postgresql.conf.sample'),
+    mounting('/usr/share/postgresql/17'),
+    mounting('/usr/local/share/postgresql/'),
+    initdb({ value: '--data-checksums --set fsync=off' }),
+    initdb({ value: '-c full_page_writes=off' }),
+    initdb({ value: '--set work_mem=8MB $(MORE)' }),
+    initdb({ valueFrom: { secretKeyRef: { name: 'db', key: 'args' } } }),
+    { env: [{ name: 'POSTGRES_INITDB_ARGS_FILE', value: '/run/secrets/args' }] },
+  ])
+    assert.is(found(fields), null, JSON.stringify(fields));
+  const inherited = () => initdb({ value: '--set fsync=off' }).env;
+  assert.is(found({}, inherited), null);
+  for (const fields of [
+    mounting(data),
+    mounting(`${data}/pg_hba.conf`),
+    mounting('/docker-entrypoint-initdb.d'),
+    mounting('/usr/share/postgresql/17/tsearch_data/words.dict'),
+    initdb({ value: '--data-checksums --encoding=UTF8' }),
+  ])
+    assert.is(found(fields), 'PostgreSQL', JSON.stringify(fields));
+});
+
 test('MariaDB is recognised only if nothing that Shoal sees can give it a binary or relay log', () => {
   const mounting = (mountPath) => ({ volumeMounts: [{ name: 'other', mountPath }] });
   const found = (fields) => databaseAt({ image: 'mariadb:11', ...fields }, '/var/lib/mysql');
