@@ -23,6 +23,7 @@ const order = [
   'manySockets',
   'hungSite',
   'memoryLeak',
+  'compaction',
   'growingClaim',
   'deletedLog',
   'smallFiles',

@@ -133,12 +133,13 @@ export function createWriterMeter(
   function listOpenFiles(pods: readonly PodContext[]): void {
     if (isListing) return;
     const atMs = services.nowMs();
+    const containers = pods.flatMap(containersOf);
     isListing = true;
     const op = host.expect('diskSpace', sharingLimits.callTimeoutMs, (reply) => {
       isListing = false;
       openFiles = reply?.files ?? [];
       fileSizes = withOpenFiles(fileSizes, openFiles, atMs);
-      createdIn = new Map(pods.flatMap(containersOf).map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
+      createdIn = new Map(containers.map((id) => [id, createdIn.get(id) ?? new Map<string, number>()]));
       // A small file may be a journal, which only a watch can tell.
       noteNewFiles(
         openFiles.filter(({ bytes }) => bytes >= sharingLimits.listedFileBytesMin),
@@ -149,17 +150,17 @@ export function createWriterMeter(
       noteWrites(pods, atMs);
       measured();
     });
-    port.listOpenFiles(op, pods.flatMap(containersOf));
+    port.listOpenFiles(op, containers);
   }
 
   function noteWrites(pods: readonly PodContext[], atMs: number): void {
     for (const [uid, lastMs] of wroteAtMs) if (atMs - lastMs > sharingLimits.growthWindowMs) wroteAtMs.delete(uid);
     for (const facts of pods) {
       const sizes = [...sizesOf(filesOf(facts)), ...handlesOf(facts).map(walkedSizes)];
-      const counts = writtenBy(facts);
       // As with an engine in a virtual machine, whose processes can't be seen.
-      const isUnknown = counts.some((series) => series.length === 0);
-      if (isUnknown || [...counts, ...sizes].some(hasJustChanged)) wroteAtMs.set(facts.pod.metadata.uid, atMs);
+      const isUnknown = containersOf(facts).some((id) => createdIn.has(id) && !written.has(id));
+      if (isUnknown || [...writtenBy(facts), ...sizes].some(hasJustChanged))
+        wroteAtMs.set(facts.pod.metadata.uid, atMs);
     }
   }
 

@@ -56,6 +56,22 @@ test('a Deployment that is repeatedly evicted for leaking memory is reported, an
   assert.ok(peakMib() > 0 && peakMib() < 100, `the fixed revision is estimated at ${peakMib()} MiB`);
 });
 
+test('a Job whose pod is evicted for its own leak fails, although it ignores disruptions', () => {
+  const { template } = deployment('bills', 1).spec;
+  const rules = [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }];
+  const spec = {
+    backoffLimit: 0,
+    podFailurePolicy: { rules },
+    template: { spec: { ...template.spec, restartPolicy: 'Never' } },
+  };
+  const jobsPath = '/apis/batch/v1/namespaces/default/jobs';
+  const { scene, pods } = startLeak(jobsPath, { metadata: { name: 'bills' }, spec });
+  scene.pass(60_000);
+  assert.equal(pods().map(wasEvictedForGrowth), [true]);
+  const { conditions } = scene.call(1, 'GET', `${jobsPath}/bills`).object.status;
+  assert.is(conditions.at(-1).type, 'Failed');
+});
+
 for (const kind of ['StatefulSet', 'DaemonSet']) {
   test(`a ${kind} that leaks memory is reported and restarts on the same node, although its evicted pods are deleted`, () => {
     const path = `/apis/apps/v1/namespaces/default/${kind.toLowerCase()}s`;

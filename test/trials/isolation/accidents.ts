@@ -95,14 +95,26 @@ export async function processLeak(stage) {
   await calm(stage);
 }
 
-/** Runs a script that fills the disk, and then cleans up as the manual says. */
+/** Runs a script that fills the disk. The app must restart although no room is made. Then cleans up as the manual says. */
 async function fillDisk(stage, script) {
   await runUntilStopped(stage, `cd /data; ${script}`);
   await stage.awaitProblem('DiskWriterStopped', 'careless');
   const { bavail, bsize, ffree } = statfsSync(stage.shared.dir);
   say(`${Math.round((bavail * bsize) / 2 ** 20)} MiB and ${ffree} inodes are free`);
+  await appOf(stage);
   const project = ['compose', '-f', join(import.meta.dirname, 'careless.yaml')];
   await stage.shoal(...project, 'run', '--rm', '--no-deps', '--entrypoint', 'sh', 'app', '-c', 'rm -rf /data/*');
+  await calm(stage);
+}
+
+/** No accident: a copy that is written at full speed, leaves little room, and is deleted again. */
+export async function compaction(stage) {
+  const app = await appOf(stage);
+  const { bavail, bsize } = statfsSync(stage.shared.dir);
+  const mib = Math.floor((bavail * bsize) / 2 ** 20) - 60;
+  const script = `dd if=/dev/zero of=/data/copy bs=1M count=${mib} && sleep 2 && rm /data/copy`;
+  await stage.shared.ok(['docker', 'exec', app, 'sh', '-c', script]);
+  assert.is(await appOf(stage), app);
   await calm(stage);
 }
 

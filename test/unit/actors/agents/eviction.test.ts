@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SimulatedClock } from 'xstate';
 import { createEvictionManager } from '../../../../actors/agents/pressure/eviction-manager.ts';
+import { victimOf } from '../../../../actors/agents/pressure/victims.ts';
 import { createState } from '../../../../cluster/state/state.ts';
 
 const mib = 2 ** 20;
@@ -222,6 +223,20 @@ test('spare images go before the disk is under pressure, and other images stay',
     node.run(10);
     assert.equal(node.removed, expected);
   }
+});
+
+test('a victim is the culprit only if its own use explains the shortage', () => {
+  function isCulprit(pressure, resource, usedMib, { requests, growth } = {}) {
+    const pod = { metadata: { uid: 'run' }, spec: { containers: [{ name: 'main', resources: { requests } }] } };
+    const use = { pod, containers: { main: usedMib * mib }, volumes: {}, growth };
+    return victimOf({ pressure, resource, ...short(50) }, [use]).verdict.isCulprit === true;
+  }
+  assert.ok(isCulprit('DiskPressure', 'ephemeral-storage', 80));
+  assert.not.ok(isCulprit('DiskPressure', 'ephemeral-storage', 80, { requests: { 'ephemeral-storage': '100Mi' } }));
+  assert.ok(isCulprit('PIDPressure', 'pids', 80));
+  assert.not.ok(isCulprit('PIDPressure', 'pids', 1));
+  assert.ok(isCulprit('MemoryPressure', 'memory', 80, { growth: { bytes: 60 * mib, isGrowing: false } }));
+  assert.not.ok(isCulprit('MemoryPressure', 'memory', 80, { growth: { bytes: 0, isGrowing: false } }));
 });
 
 test.run();

@@ -141,6 +141,15 @@ test('a namespace at its limit loses the pod with the most processes, and a prob
   assert.match(message, 'reached 8999 processes and threads on n1');
 });
 
+test("a Job's pod that leaks processes has failed, and wasn't merely disrupted", () => {
+  const { addPod, host, world, line, isDisruptionTarget } = startCgroups();
+  addPod('jobs', 'leak', { restartPolicy: 'Never', isOfJob: true });
+  host.tasks['jobs-leak'] = host.limits.jobs;
+  world.run(10_000);
+  assert.match(line('jobs', 'leak'), 'Failed Evicted');
+  assert.not.ok(isDisruptionTarget('jobs', 'leak'));
+});
+
 test('a namespace at its limit beside a larger one is reported, unless that one leaks', () => {
   for (const reported of ['small', 'large']) {
     const { host, world, addPod, line, problems } = startCgroups();

@@ -215,19 +215,21 @@ test('a program that ignores its signal and keeps growing is killed before the d
 });
 
 test('a pod that fills its writable layer is evicted, since stopping it would make no room', () => {
-  const { write, line, problems } = startDisk('shop', 'tmp');
+  const { write, line, problems, isDisruptionTarget } = startDisk('shop', 'tmp');
   write({ tmp: 100 }, 60);
   assert.match(line('tmp', 'db'), 'Failed Evicted');
+  assert.ok(isDisruptionTarget('tmp', 'db'));
   assert.is(line('shop', 'db'), running);
   assert.is(problems()[0].subject, 'namespace/tmp');
 });
 
 test('a pod that never restarts is evicted, so that it has failed whatever its exit code', () => {
-  const { write, line, disk, addPod } = startDisk('shop');
-  addPod('export', 'db', { restartPolicy: 'Never' });
+  const { write, line, disk, addPod, isDisruptionTarget } = startDisk('shop');
+  addPod('export', 'db', { restartPolicy: 'Never', isOfJob: true });
   disk.fileMib.export = 0;
   write({ export: 100 }, 60);
   assert.match(line('export', 'db'), 'Failed Evicted');
+  assert.not.ok(isDisruptionTarget('export', 'db'), 'its Job must count it as failed');
 });
 
 test('a claim that several pods mount counts once, and they are stopped together unless one has the file open', () => {

@@ -17,14 +17,18 @@ export function startNode(ports) {
   return {
     world,
     /** Its UID is NAMESPACE-NAME. */
-    addPod(namespace, name, { annotations, requests, ...spec } = {}) {
+    addPod(namespace, name, { annotations, requests, isOfJob, ...spec } = {}) {
       create(resources.namespaces, 'Namespace', { name: namespace });
       const containers = [{ name: 'main', image: 'app:1', resources: { requests } }];
       const whole = { nodeName: 'n1', restartPolicy: 'Always', containers, ...spec };
-      create(resources.pods, 'Pod', { namespace, name, annotations }, { spec: whole, status: { phase: 'Pending' } });
+      const job = { apiVersion: 'batch/v1', kind: 'Job', name, uid: 'job', controller: true };
+      const metadata = { namespace, name, annotations, ...(isOfJob && { ownerReferences: [job] }) };
+      create(resources.pods, 'Pod', metadata, { spec: whole, status: { phase: 'Pending' } });
       world.run(5_000);
     },
     line: (namespace, name) => podLine(podOf(namespace, name)),
+    isDisruptionTarget: (namespace, name) =>
+      podOf(namespace, name).status.conditions.some(({ type }) => type === 'DisruptionTarget'),
     containerOf: (namespace, name) => podOf(namespace, name).status.containerStatuses[0].containerID.split('://')[1],
     problems: () => limitProblems(world.state),
   };
