@@ -13,6 +13,10 @@ export interface Gate {
 
 /** In alphabetical order. */
 export const features = {
+  'deleted-volumes': {
+    level: 12,
+    help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days.',
+  },
   'single-writers': {
     level: 12,
     help: 'A single replica [takes turns](../guides/storage.md#updating-a-deployment) on a local claim too, and overlaps its predecessor only if both allow two writers.',

@@ -43,8 +43,15 @@ export interface Reachability {
   unreachable(): readonly string[];
 }
 
+/** The room that deleted data takes on this node. */
+export interface RoomMaker {
+  offeredBytes(): number;
+  /** Erases deleted data until the disk can take this much more, or none is left. */
+  makeRoom(bytes: number, done: () => void): void;
+}
+
 /** What an agent may use of the others. These work while the other agent is down. */
-export interface Siblings extends Reachability {
+export interface Siblings extends Reachability, RoomMaker {
   /** Sends this node's heartbeat out of turn. */
   beatNow(): void;
   /** The result of `unreachable` changed. */

@@ -64,6 +64,9 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
     reachabilityChanged: () => tell((agent) => agent.reachability?.()),
     // A node without the volumes port has no meter.
     claimUses: () => named('claim-meter').call((meter) => meter.claimUses?.()) ?? [],
+    offeredBytes: () => named('deleted-volumes').call((agent) => agent.offeredBytes?.()) ?? 0,
+    makeRoom: (bytes, done) =>
+      named('deleted-volumes').ask<void>((agent, next) => agent.makeRoom(bytes, next), done, undefined),
     startFenced: (pod, start) =>
       named('fencing').ask(
         (fencing, done) => fencing.startContainer(pod, { ...start, done }),

@@ -5,6 +5,7 @@ import type { Recorder } from '../core/recorder.ts';
 import type { PeerServices } from '../core/services.ts';
 import type { AgentDefinition } from './agent.ts';
 import { createConnectionAgent } from './connections/agent.ts';
+import { createDeletedVolumeAgent } from './deleted-volumes/agent.ts';
 import { createDnsAgent } from './dns/agent.ts';
 import { createFailureReport } from './failure-report.ts';
 import { createFencingAgent, fenceCause } from './fencing/agent.ts';
@@ -40,6 +41,7 @@ export const agentList = {
   services: { create: createServiceAgent },
   connections: { create: createConnectionAgent },
   reclaimer: { create: createReclaimer },
+  'deleted-volumes': { create: createDeletedVolumeAgent },
   'claim-meter': { create: createClaimMeter },
   images: { create: createImageAgent },
   'spare-images': { create: createSpareAgent },

@@ -52,7 +52,7 @@ import { drainGuardController } from './controllers/volume/drain-guards.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
 import { createReplicatedVolumeController } from './controllers/volume/replicated/controller.ts';
-import { createKeptVolumesController } from './controllers/volume/kept-volumes.ts';
+import { createDeletedVolumeController } from './controllers/volume/deleted/controller.ts';
 import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createFencingController } from './node/fencing.ts';
 import type { LeaseAges } from './node/lease-ages.ts';
@@ -148,8 +148,8 @@ export const controllers: readonly ControllerEntry[] = [
   { name: 'project-runs', define: createProjectController, author: unchecked, group: 'cluster' },
   { name: 'chores', define: createChoreController, author: unchecked, group: 'cluster' },
   {
-    name: 'kept-volumes',
-    define: createKeptVolumesController,
+    name: 'deleted-volumes',
+    define: createDeletedVolumeController,
     author: account('persistent-volume-binder'),
     group: 'cluster',
   },

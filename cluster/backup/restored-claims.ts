@@ -7,6 +7,7 @@ import { keepingOf } from '../objects/kinds/kept-volumes.ts';
 import type { Birth } from '../objects/objects.ts';
 import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
 import {
+  claimKey,
   classKey,
   classNameOf,
   localVolumeOf,
@@ -60,7 +61,9 @@ export function restoredClaims(
   // No backup holds the contents of a deleted claim's volume. Only a local one can still be on its old host.
   for (const volume of list<PersistentVolume>(saved, storage.volumes)) {
     const isGone = isReplicatedVolume(volume) || (contents !== null && localVolumeOf(volume) !== null);
-    if (isGone && keepingOf(volume) !== null) replacements.set(volumeKey(volume.metadata.name), null);
+    const { namespace, name = '', uid } = volume.spec.claimRef ?? {};
+    const hasClaim = get(saved, claimKey(namespace, name))?.metadata.uid === uid;
+    if (isGone && !hasClaim && keepingOf(volume) !== null) replacements.set(volumeKey(volume.metadata.name), null);
   }
 
   for (const claim of list<PersistentVolumeClaim>(saved, storage.claims)) {

@@ -289,11 +289,11 @@ export const keyTable = {
   },
   'keep-volume': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: null,
-    help: 'Once it is deleted, its volume is kept for a day. A claim of the same name gets it back by naming it in `volumeName`.',
+    help: 'Below feature level 12, its volume is kept once it is deleted. From then on, [all are](../guides/storage.md#deleted-data).',
   },
   'kept': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,
-    help: 'Its claim was deleted with `keep-volume`.',
+    help: 'What it remembers of its [deleted claim](../guides/storage.md#deleted-data).',
   },
   'kept-at': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'drop', needs: null,
@@ -462,6 +462,10 @@ export const keyTable = {
   'shares-domains': {
     is: 'annotation', on: ['Ingress'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
     help: "It may serve [other namespaces' domains](../guides/ingress.md).",
+  },
+  'short-of-room': {
+    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
+    help: 'Its disk is too full to keep [deleted data](../guides/storage.md#deleted-data).',
   },
   'single-copy': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: null,

@@ -25,6 +25,7 @@ const recordKinds = {
   backups: { restore: 'drop', wakesAgents: false, workers: 'none' },
   chores: { restore: 'drop', wakesAgents: false, workers: 'none' },
   defaults: { restore: 'keep', wakesAgents: false, workers: 'none' },
+  deletedvolumes: { restore: 'drop', wakesAgents: true, workers: 'some' },
   domains: { restore: 'drop', wakesAgents: false, workers: 'none' },
   drills: { restore: 'drop', wakesAgents: false, workers: 'none' },
   floatingips: { restore: 'drop', wakesAgents: true, workers: 'all' },

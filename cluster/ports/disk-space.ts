@@ -20,7 +20,7 @@ export type SpaceUnit = 'bytes' | 'inodes';
 export type Amounts = Readonly<Record<SpaceUnit, number>>;
 
 export interface DiskSpace {
-  /** What can be written now, without the reserve. */
+  /** What can be written without the reserve. It includes deleted data, which is erased as the disk fills. */
   readonly free: Amounts;
   /** Zero inodes if the file system has no limit on them. */
   readonly capacity: Amounts;

@@ -15,6 +15,7 @@ import type { PodNetworkPort } from './pod-network.ts';
 import type { PressurePort, PressureReading } from './pressure.ts';
 import type { ProbeResult, ProbesPort } from './probes.ts';
 import type { ReplicatedStoragePort, StorageEvent } from './replicated-storage.ts';
+import type { RoomPort, RoomReply } from './room.ts';
 import type { UsageHistoryEvent, UsageHistoryPort } from './usage-history.ts';
 import type { VisitResult, VisitsPort } from './visits.ts';
 import type { VolumeReply, VolumesPort } from './volumes.ts';
@@ -43,6 +44,7 @@ export interface HostContracts {
   readonly probes: HostContract<ProbesPort, ProbeResult>;
   readonly pressure: HostContract<PressurePort, PressureReading>;
   readonly replicatedStorage: HostContract<ReplicatedStoragePort, StorageEvent>;
+  readonly room: HostContract<RoomPort, RoomReply>;
   readonly usageHistory: HostContract<UsageHistoryPort, UsageHistoryEvent>;
   readonly visits: HostContract<VisitsPort, readonly VisitResult[]>;
   readonly volumes: HostContract<VolumesPort, VolumeReply>;

@@ -2,6 +2,7 @@
 
 import type { CsiVolume } from '../objects/kinds/csi.ts';
 import type { SecretReference } from '../objects/kinds/storage.ts';
+import type { Amounts } from './disk-space.ts';
 
 /**
  * Every call gets one reply and is safe to repeat. Calls about one pod run in the order in which they were made.
@@ -23,13 +24,20 @@ export type VolumeCall =
   | { readonly call: 'measure'; readonly pod: string; readonly names: readonly string[] }
   /** Replies with `bytes`, by handle. A claim that can't be measured is left out. */
   | { readonly call: 'measure-local'; readonly handle: string }
+  /**
+   * Replies with the `amounts` that a deleted claim's data takes, or that it `isMissing`. That includes data whose
+   * deletion was cut short, and this finishes it. Fails if the data's disk is not mounted.
+   */
+  | { readonly call: 'measure-deleted'; readonly handle: string }
+  /** The same without the `amounts`, which take long to measure. */
+  | { readonly call: 'find-deleted'; readonly handle: string }
   /** Unmounts the pod's subPaths, which keep their volumes in use. */
   | { readonly call: 'release-sub-paths'; readonly pod: string }
   /** Removes all that belongs to the pod. Never touches the data of a `host`, `nfs` or `local` volume. */
   | { readonly call: 'tear-down'; readonly pod: string }
   /** Replies with `pods`: those that have something to tear down, sorted. */
   | { readonly call: 'list' }
-  /** The only call that deletes a claim's data. */
+  /** The only call that deletes a claim's data. After a crash, the data is whole or missing. */
   | { readonly call: 'delete-local'; readonly handle: string };
 
 /** Creates a volume or brings it up to date. Replies with its `path` on the node. */
@@ -173,7 +181,8 @@ export interface VolumeResult {
   readonly pods?: readonly string[];
   readonly bytes?: Readonly<Record<string, number>>;
   readonly inodes?: Readonly<Record<string, number>>;
-  /** From `measure-local`: the claim has no directory. */
+  readonly amounts?: Amounts;
+  /** The claim has no directory. */
   readonly isMissing?: true;
 }
 

@@ -17,6 +17,7 @@ import { keyOf, resources } from '../objects/objects.ts';
 import { containersOf } from '../objects/kinds/pod-containers.ts';
 import { recordKey, storageNodeKey } from '../objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../objects/records/volumes/replicated-volume.ts';
+import type { DeletedVolume } from '../objects/records/volumes/deleted-volume.ts';
 import { runtimeClassKey } from '../objects/kinds/runtime-class.ts';
 import { accountKey } from '../objects/kinds/service-account.ts';
 import type { ServiceAccount } from '../objects/kinds/service-account.ts';
@@ -66,6 +67,7 @@ const rule = <T extends KubeObject>(resource: ResourceName, given: Rule<T> = {})
 
 /** A record whose rule names no nodes is among `startingKeys`, or another object refers to it. */
 const recordRules: Readonly<Record<RecordOfSomeWorkers, Rule<KubeObject>>> = {
+  deletedvolumes: { nodes: ({ holders }: DeletedVolume) => holders.map(({ node }) => node) },
   imagealiases: { refers: ({ digest }: ImageAlias) => [imageKey(digest)] },
   images: {},
   imagetags: { refers: ({ digest }: ImageTag) => [imageKey(digest)] },

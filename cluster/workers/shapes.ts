@@ -119,6 +119,11 @@ export const isStorageReport = having({
   leftovers: optional(listOf(copyFile)),
 });
 
+export const isHolderReport = having({
+  report: (value) => oneOf(null, 'missing')(value) || having({ bytes: count, inodes: count })(value),
+  hasConfirmed: (value) => value === undefined || value === true,
+});
+
 export const isAddressCheck = having({ phase: oneOf('active', 'refused'), usedBy: optional(text) });
 
 export const isTaskProgress = having({

@@ -21,6 +21,8 @@ import { wireguardOf } from '../objects/network/node-wireguard.ts';
 import { expectSame, keyOf, resources } from '../objects/objects.ts';
 import { storageNodes, volumeRecords } from '../objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../objects/records/volumes/replicated-volume.ts';
+import { deletedVolumes } from '../objects/records/volumes/deleted-volume.ts';
+import type { DeletedVolume } from '../objects/records/volumes/deleted-volume.ts';
 import { spareImages } from '../objects/records/images/spare-images.ts';
 import type { SpareImages } from '../objects/records/images/spare-images.ts';
 import { awaitsDataDeletion, localDataFinalizer, localVolumeOf, storage } from '../objects/kinds/storage.ts';
@@ -46,6 +48,7 @@ import {
   isAddressCheck,
   isAttachmentReport,
   isCopyReport,
+  isHolderReport,
   isSpareReport,
   isStorageReport,
   isTaskProgress,
@@ -136,6 +139,11 @@ const rules = new Map([
       [...copies, ...retired, attachment].some((each) => each?.node === node),
     fields: ['copies', 'attachment', 'retired'],
     allows: allowsRecord,
+  }),
+  rule<DeletedVolume>(deletedVolumes, {
+    owns: ({ holders }, { node }) => holders.some((holder) => holder.node === node),
+    fields: ['holders'],
+    allows: allowsHolders,
   }),
   rule<VolumeTask>(volumeTasks, {
     owns: (task, { node, state }) => runsTask(task, node, state),
@@ -400,6 +408,21 @@ function allowsRecord(record: VolumeRecord, old: VolumeRecord | null, { node }: 
     copies.every((copy) => copy.node !== node || isCopyReport(copy.report)) &&
     (attachment?.node !== node || isAttachmentReport(attachment.report))
   );
+}
+
+/** Its own report, or the removal of its own holder. */
+function allowsHolders({ holders }: DeletedVolume, old: DeletedVolume | null, { node }: Writer): boolean {
+  if (old === null || !Array.isArray(holders)) return false;
+  const own: unknown = holders.find((holder) => at(holder, 'node') === node);
+  if (own !== undefined && !isHolderReport(own)) return false;
+  const expected = old.holders.flatMap((holder): unknown => {
+    if (holder.node !== node) return holder;
+    const report = at(own, 'report');
+    const amounts = typeof report === 'object' &&
+      report && { bytes: at(report, 'bytes'), inodes: at(report, 'inodes') };
+    return own === undefined ? [] : { ...holder, report: amounts || report, hasConfirmed: at(own, 'hasConfirmed') };
+  });
+  return sameContent(holders, expected);
 }
 
 /** Only its own report. */

@@ -214,7 +214,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
       );
 
   data.commands.find((each) => each.name() === 'import')?.addOption(confirmOption());
-  command('undelete', 'bring back the volumes that `down --volumes` removed in the last day', data)
+  command('undelete', 'bring back the volumes that were deleted in the last seven days', data)
     .option('--at <time>', 'which deletion to undo, if there are several')
     .action(async (flags: UndeleteFlags) => (await import('./compose/undelete.ts')).undelete(flags));
 

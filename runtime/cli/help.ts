@@ -19,7 +19,7 @@ Compare schedulers:  shoal lab study.yaml
 const waysBack = `
 Which command brings data back:
   After a bad deployment     shoal deploy --rollback --data                   if backups were scheduled before it
-  After \`compose down -v\`    shoal compose data undelete                      for a day
+  After \`compose down -v\`    shoal compose data undelete                      for seven days
   One volume                 shoal volume restore CLAIM --key-file KEY        from a backup
   One project                shoal restore --namespace NAME --key-file KEY    from a backup
   The whole cluster          shoal add MACHINE... --restore REPOSITORY --key-file KEY

@@ -18,9 +18,9 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
       .option('-n, --namespace <name>', 'the namespace of the claim', 'default');
   const output = (): Option =>
     new Option('-o, --output <format>', 'the output format').choices(['text', 'json']).default('text');
-  const volume = program.command('volume').description('list, compare and move the volumes of claims');
+  const volume = program.command('volume').description('list, compare, move and bring back the volumes of claims');
   withClaim(volume.command('list', { isDefault: true }), '[claim]')
-    .description('show volumes, their copies and their health (the default)')
+    .description('show volumes, their copies and their health, and deleted claims (the default)')
     .addOption(output())
     .action(async (claim: string | undefined, flags: ListFlags) =>
       (await import('./volume/volume.ts')).list(claim, flags),
@@ -40,8 +40,8 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
       (await import('./volume/volume-restore.ts')).restore(claim, flags),
     );
   withClaim(volume.command('salvage'), '<claim>')
-    .description('start a replicated claim from a copy of your choice, also a stale or leftover one')
-    .option('--from <copy>', 'the node of the copy, or a leftover file as `shoal volume` lists it')
+    .description('bring a deleted claim back, or start a replicated claim from a copy of your choice')
+    .option('--from <copy>', 'a deleted volume or a leftover file as `shoal volume` lists it, or the node of the copy')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (claim: string, flags: SalvageFlags) =>
       (await import('./volume/volume-salvage.ts')).salvage(claim, flags),
@@ -61,8 +61,8 @@ export function addVolumeCommands(program: Command, clientFlags: AddFlags): void
       (await import('./volume/volume-dismiss.ts')).dismiss(claim, flags),
     );
   clientFlags(volume.command('prune'))
-    .description('delete leftover files of replicated volumes')
-    .argument('<names...>', 'files as `shoal volume` lists them, or a volume for all of its leftovers')
+    .description('erase the data of deleted claims, or leftover files of replicated volumes')
+    .argument('<names...>', 'deleted claims as NAMESPACE/NAME, or volumes and files as `shoal volume` lists them')
     .option('--force', "delete even a volume's last copy")
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (names: string[], flags: PruneFlags) =>

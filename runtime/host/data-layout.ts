@@ -108,7 +108,7 @@ export const parts = {
   volumes: [
     folder(
       'volumes',
-      trees(`pvc-${uid}~?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
+      trees(`pvc-${uid}(~|~erased)?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
       files(`pvc-${uid}.[\\w-]+.(img~?|state)`, 'shoal-disk-speed'),
     ),
   ],

@@ -30,6 +30,7 @@ import { createReplicatedStorage } from '../storage/replicated.ts';
 import { frontRecord } from '../storage/replicated/paths.ts';
 import { createVolumeTasks } from '../storage/tasks.ts';
 import { createUsageHistory } from '../storage/usage-history.ts';
+import { createRoom } from '../storage/deleted-room.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { prepareKubeletRoot } from './kubelet-root.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
@@ -190,6 +191,7 @@ export async function openNodeHost({
         deliver,
       }),
       volumes,
+      room: createRoom({ dir, thresholds: given.evictionHard, deliver }),
       ...sharing.ports,
       trace: { event: traceTo(log, settings.logLevel === 'debug') },
     },

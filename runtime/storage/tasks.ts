@@ -15,7 +15,7 @@ import { clockOffsetVariable, earlierClockOffsetMs } from './clock-steps.ts';
 import { sessionSuffix, sessionsWithScratch } from './task-scratch.ts';
 import { guardThaw } from './thaw-guard.ts';
 import type { TaskProgress } from '../../cluster/objects/records/backups/task-progress.ts';
-import { heldReserve } from '../host/reserve-size.ts';
+import { erasableEvents, heldReserve } from '../host/reserve-size.ts';
 import type { HeldReserve } from '../host/reserve-size.ts';
 
 export interface VolumeTasksOptions {
@@ -39,8 +39,8 @@ export interface SessionRequest {
   readonly reserve?: HeldReserve | undefined;
 }
 
-/** One line of a session's input: a request, or the answer to `wantsPids`. */
-export type SessionInput = SessionRequest | { readonly pids: Pids };
+/** One line of a session's input: a request, the answer to `wantsPids`, or a change of what counts as free. */
+export type SessionInput = SessionRequest | { readonly pids: Pids } | { readonly newReserve: HeldReserve | null };
 
 /** One line of a session's output. */
 export type SessionOutput = TaskReply | { readonly progress: TaskProgress | null } | { readonly wantsPids: true };
@@ -146,6 +146,11 @@ function startSession(dir: string, id: number, ready: Promise<unknown> = Promise
     write({ pids: currentPids() });
   }
 
+  function tellReserve(): void {
+    if (pending !== null) void ready.then(() => write({ newReserve: heldReserve() ?? null }));
+  }
+
+  erasableEvents.on('change', tellReserve);
   child.stdin.on('error', () => {});
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk.toString()).slice(-volumeTaskLimits.messageCharsMax);
@@ -160,6 +165,7 @@ function startSession(dir: string, id: number, ready: Promise<unknown> = Promise
     failure = 'this needs Linux and flock; install the package util-linux';
   });
   child.on('close', () => {
+    erasableEvents.off('change', tellReserve);
     // A session that was killed could not resume what it had paused.
     for (const pid of currentPids().flat()) resume(pid);
     // Nor could it drop its snapshot, which would keep growing.

@@ -52,6 +52,7 @@ import { unreadyBackend } from './check/network/pod-network.ts';
 import type { Report } from './check/oracle.ts';
 import { createSimPodNetwork, simNetworkConfigFor } from './ports/pod-network.ts';
 import type { SimPodNetwork } from './ports/pod-network.ts';
+import { openSimRoom } from './ports/room.ts';
 import { createSimStorage } from './ports/volumes.ts';
 import type { SimStorage } from './ports/volumes.ts';
 import { checkVolumeCall } from './check/storage/volumes.ts';
@@ -331,6 +332,7 @@ export function boot(world: MachineWorld, machine: Machine): void {
     outbound: world.nodes?.[number - 1]?.outbound?.(outbound, (event) => scheduler.at(scheduler.nowMs(), () => deliver(event)))
       ?? outbound,
     volumes: machine.storage.open(deliver),
+    room: openSimRoom(scheduler, machine.engine, deliver),
     replicatedStorage: machine.engine.open(deliver),
     watchdog: machine.watchdog.open(clock, deliver),
     ...(plan.setup ?? world.nodes?.[number - 1]?.hasPressure) && { pressure: machine.pressure.open(deliver) },

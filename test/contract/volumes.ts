@@ -91,7 +91,12 @@ export function volumesContract(test, adapter, createNode) {
     await volumes.tearDown();
     await volumes.tearDown('b');
     assert.is(read(`${path}/pg/data/row`), 'committed');
+    const { amounts } = await volumes.must({ call: 'measure-deleted', handle: 'pvc-1' });
+    assert.ok(amounts.bytes >= 'committed'.length && amounts.inodes >= 3, JSON.stringify(amounts));
+    assert.equal(await volumes.call({ call: 'find-deleted', handle: 'pvc-1' }), { ok: true });
     for (let i = 0; i < 2; i += 1) await volumes.must({ call: 'delete-local', handle: 'pvc-1' });
+    for (const call of ['find-deleted', 'measure-deleted'])
+      assert.equal(await volumes.call({ call, handle: 'pvc-1' }), { ok: true, isMissing: true });
     assert.equal([read(`${path}/pg/data/row`), read(`${other}/row`)], [null, 'other']);
   });
 

@@ -1,9 +1,11 @@
 // Volumes, tokens and pull secrets on one real peer with Docker.
 
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, readdirSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import Dockerode from 'dockerode';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,6 +14,7 @@ import { standInName, startStandIn } from '../csi-driver.ts';
 import { makeBusybox, needingDocker } from '../docker.ts';
 import { needingRegistry, startRegistry } from '../registry.ts';
 import { clusterTests, until } from './cluster.ts';
+import { shoalCommand } from './host-cluster.ts';
 import { expectReplicatedClaim, needingQemu, replicatedObjects } from './replicated-claim.ts';
 
 const docker = new Dockerode();
@@ -131,6 +134,14 @@ step('the token and the scratch space go with the pod, and the data with the cla
     async () => (await peer.api.json('GET', '/api/v1/persistentvolumes')).items.length === 0,
     waitMs,
   );
+  const shoal = (...args) =>
+    promisify(execFile)(shoalCommand[0], [...shoalCommand.slice(1), 'volume', ...args, '--dir', peer.dir]);
+  await shoal('salvage', 'data');
+  await createPod(peer, 'third', { volumeMounts: [{ name: 'data', mountPath: '/data' }] }, { volumes: [claim] });
+  await reaches(peer, 'third', running);
+  assert.is(await run(peer, 'third', 'cat /data/db/private/row'), 'committed\n');
+  await peer.kubectlOk('delete', 'pvc/data', 'pod/third');
+  await until('the data is erased', () => shoal('prune', 'default/data', '--yes'), waitMs);
   assert.equal(readdirSync(join(peer.dir, 'volumes')), []);
 });
 

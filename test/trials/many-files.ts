@@ -102,6 +102,7 @@ await runTrial({ cluster }, async () => {
   const copy = await directoryOf('copy');
   await compare(copy);
   await host.kubectl('-n', 'photos', 'delete', 'pvc', 'copy');
+  await until('the copy to be erased', () => shoal('volume', 'prune', 'photos/copy', '--yes'), 600_000);
   await until('the copy to go', () => !existsSync(copy), 600_000);
 
   const migrate = { image: busybox, command: ['sh', '-c', 'true'] };

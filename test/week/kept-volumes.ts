@@ -10,6 +10,8 @@ export const takeDown = `compose down -v --confirm ${project} --yes`;
 export function createKeptVolumes(cluster) {
   /** Oldest first. */
   let owed = [];
+  /** A volume that no pod has had holds nothing to keep. */
+  const used = new Set();
   let lastVolume;
   let isGoing = false;
 
@@ -21,10 +23,14 @@ export function createKeptVolumes(cluster) {
     if (isGoing && volume === undefined && lastVolume !== undefined) owed = [...new Set([...owed, lastVolume])];
     lastVolume = volume ?? lastVolume;
     owed = owed.filter((name) => name !== volume);
-    for (const name of owed) {
-      const policy = get(cluster.state(), `core/persistentvolumes//${name}`)?.spec.persistentVolumeReclaimPolicy;
-      demand(policy === 'Retain', 'team/kept-volume', `the deleted volume ${name} was not kept`);
-    }
+    const hasData = (name) =>
+      cluster.world.machines.some(
+        ({ storage, engine }) =>
+          storage.files.has(`/volumes/${name}`) || [...engine.files.keys()].some((path) => path.startsWith(`${name}/`)),
+      );
+    if (volume !== undefined && hasData(volume)) used.add(volume);
+    owed = owed.filter((name) => used.has(name));
+    for (const name of owed) demand(hasData(name), 'team/kept-volume', `the deleted volume ${name} was not kept`);
   }
 
   function judgeTurn({ line }) {

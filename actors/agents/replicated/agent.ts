@@ -6,12 +6,13 @@ import { memoizeLong } from '../../../cluster/memoize.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { deletedVolumes } from '../../../cluster/objects/records/volumes/deleted-volume.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { isReplicatedClaim, recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import type { PeerServices } from '../../core/services.ts';
-import type { Agent } from '../agent.ts';
+import type { Agent, RoomMaker } from '../agent.ts';
 import { createCapacityReporter, findLeftovers } from './capacity.ts';
 import type { CapacityReporter } from './capacity.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
@@ -19,13 +20,19 @@ import { involves } from './view.ts';
 import { superviseVolume } from './volume.ts';
 import type { NodeVolume } from './volume.ts';
 
-const followed: ReadonlySet<string> = new Set([storage.claims, storage.classes, storageNodes, volumeRecords]);
+const followed: ReadonlySet<string> = new Set([
+  storage.claims,
+  storage.classes,
+  storageNodes,
+  volumeRecords,
+  deletedVolumes,
+]);
 /** Simulated peers share the changes, and so this pass over them. */
 const storageChanges = memoizeLong((changes: readonly Change[]) =>
   changes.filter(({ key }) => followed.has(splitKey(key).resource)),
 );
 
-export function createReplicatedVolumeAgent(services: PeerServices): Agent {
+export function createReplicatedVolumeAgent(services: PeerServices, room: RoomMaker): Agent {
   const { name: node } = services.self,
     hasEngine = services.host?.ports.replicatedStorage !== undefined;
   const volumes = new Map<string, NodeVolume>();
@@ -56,6 +63,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
     const known = volumes.get(name);
     if (known !== undefined) return known.call((actor) => actor.send({ type: 'changed' }));
     const volume = superviseVolume(services, name, isAdopted, {
+      room,
       spaceChanged: () => capacity?.measure(),
       finished() {
         volumes.delete(name);
@@ -88,6 +96,7 @@ export function createReplicatedVolumeAgent(services: PeerServices): Agent {
         if (resource === storage.claims) reviewUse([object as PersistentVolumeClaim]);
         else if (resource === storage.classes) reviewUse(list<PersistentVolumeClaim>(services.state(), storage.claims));
         else if (resource === storageNodes) reviewUse([]);
+        else if (resource === deletedVolumes) capacity?.measure();
         else if (resource === volumeRecords) {
           reviewUse([]);
           if (volumes.has(name) || involves(recordOf(services.state(), name), node)) wake(name);

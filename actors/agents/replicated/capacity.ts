@@ -8,7 +8,7 @@ import { createOp, newborn, resources, updateOp } from '../../../cluster/objects
 import { storageNodeKey, storageNodes } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { CopyFile, StorageNode } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
-import { isInUse } from '../../../cluster/state/volumes/leftovers.ts';
+import { isLeftover } from '../../../cluster/state/volumes/leftovers.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
@@ -72,7 +72,7 @@ export function createCapacityReporter(services: PeerServices): CapacityReporter
 export function findLeftovers(services: PeerServices, done: (files: readonly CopyFile[] | null) => void): void {
   callEngine(services, { call: 'list-copies' }, (reply) => {
     if (!reply.ok) return done(null);
-    const unused = (reply.files ?? []).filter((file) => !isInUse(services.state(), services.self.name, file));
+    const unused = (reply.files ?? []).filter((file) => isLeftover(services.state(), services.self.name, file));
     done(unused.slice(0, replicatedLimits.leftoversMax));
   });
 }

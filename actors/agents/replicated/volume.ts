@@ -11,9 +11,11 @@ import type { RootActor } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { supervise } from '../../core/supervisor.ts';
 import type { Supervised } from '../../core/supervisor.ts';
+import type { RoomMaker } from '../agent.ts';
 import { callEngine } from '../pod/volumes/engine-calls.ts';
 import { nodeVolumeMachine } from './machine.ts';
 import type { VolumeEffects } from './machine.ts';
+import { makeRoomFor } from './room.ts';
 import { vacate } from './vacate.ts';
 import { emptyMemory, inheritedMemory } from './view.ts';
 
@@ -21,6 +23,7 @@ type VolumeActor = RootActor<typeof nodeVolumeMachine>;
 export type NodeVolume = Supervised<VolumeActor>;
 
 export interface VolumeListener {
+  readonly room: RoomMaker;
   /** Nothing of the volume is left on this node. */
   finished(): void;
   /** A copy was created, grown or deleted. */
@@ -63,8 +66,10 @@ function startVolume(
         if (command.call === 'open-store' || command.call === 'delete-copy') listener.spaceChanged();
         actor.send({ type: 'ended', task, reply });
       }
-      if (command.call === 'vacate') vacate(services, command, ended);
-      else callEngine(services, { ...command, volume }, ended);
+      if (command.call === 'vacate') return vacate(services, command, ended);
+      makeRoomFor(services, listener.room, effects.record(), command, () =>
+        callEngine(services, { ...command, volume }, ended),
+      );
     },
     report: (record, next) =>
       services.submit([updateOp(volumeRecords, record, next)], null, (outcome) => {

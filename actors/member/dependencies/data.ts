@@ -30,6 +30,7 @@ import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { replicationFinder } from './own-claims.ts';
 import { hasWitnessedPair, witnessesIn } from '../../../cluster/state/nodes/servers.ts';
 import { hasExplicitMinimum } from '../../../cluster/state/volumes/min-copies.ts';
+import { deletedVolumeNamed } from '../../../cluster/state/volumes/deleted-volumes.ts';
 
 const replicasAdvice = `If its pod's replicas hold the same data, say how many must be ready, with a disruption budget or \`${needsAnnotation}\`.`;
 
@@ -105,6 +106,7 @@ function isLocalByChoice(state: State, { metadata }: PersistentVolumeClaim): boo
 
 export function replicaDependencies(state: State): Dependency[] {
   const ofRetained = list<VolumeRecord>(state, volumeRecords).flatMap((record) => {
+    if (deletedVolumeNamed(state, record.metadata.name) !== null) return [];
     const [only, ...others] = record.retained?.filter(({ inSync }) => inSync) ?? [];
     return only === undefined || others.length > 0 ? [] : retained(only.node, 'last-copy', record.metadata.name);
   });

@@ -1,44 +1,72 @@
-// A claim can ask that its volume outlast it for a day. Meanwhile, a new claim of the same name that names the volume
-// gets it back, and any other starts empty.
+// What a PersistentVolume remembers of its deleted claim, and how deleted volumes are listed. Usually the memory passes
+// to a `DeletedVolume` at once. It stays on a volume that is retained, as all are below feature level 12.
 
-import { volumeKeepingLimits } from '../../limits/kept-volumes.ts';
+import { deletedVolumeLimits } from '../../limits/deleted-volumes.ts';
 import { shoalKey } from '../keys.ts';
 import type { KubeObject } from '../types.ts';
 import { count, having, optional, text } from '../values/shape.ts';
 import { confinedClaimAnnotation } from './open-volumes.ts';
 import type { PersistentVolume } from './storage.ts';
 
-/** On a claim, with "true". */
+/** On a claim, with "true". A leader of release 0.11.0 keeps only what asks for it. */
 export const keepVolumeAnnotation = shoalKey('keep-volume');
 /** On a claim: the time of the command that deletes it. */
 export const keptAtAnnotation = shoalKey('kept-at');
 /** On a volume: a `Keeping`, as JSON. */
 export const keptAnnotation = shoalKey('kept');
+/** On a Node, with "true": its disk is too full to keep deleted data. */
+export const shortOfRoomAnnotation = shoalKey('short-of-room');
 
-/** `GET` with `/NAMESPACE` lists its `KeptVolume`s. */
+/** `GET` with `/NAMESPACE` answers with `KeptVolumes`. */
 export const keptVolumesPath = '/shoal/v1/kept-volumes';
 
-type ClaimMetadata = Pick<KubeObject['metadata'], 'labels' | 'annotations'>;
+export type ClaimMetadata = Pick<KubeObject['metadata'], 'labels' | 'annotations'>;
+
+export interface KeptVolumes {
+  readonly items: readonly KeptVolume[];
+  /** Those of earlier namespaces of this name. Only an administrator is told. */
+  readonly earlier?: readonly KeptVolume[];
+  /** By the name of each bound claim, what its deletion would do. Release 0.11.0 doesn't say. */
+  readonly fates?: Readonly<Record<string, Fate>>;
+  /** By the name of each local claim, how much deleted data its node would erase for it. */
+  readonly erasableBytes?: Readonly<Record<string, number>>;
+}
 
 export interface KeptVolume {
   /** When it was deleted, in RFC 3339. */
   readonly at: string;
   /** Rounded up. */
   readonly hoursLeft: number;
+  /** In RFC 3339. Unset if it doesn't expire. */
+  readonly until?: string;
   /** The claim that gets it back. */
-  readonly claim: { readonly metadata: ClaimMetadata & { readonly name: string }; readonly spec: object };
+  readonly claim: {
+    readonly metadata: ClaimMetadata & { readonly name: string };
+    readonly spec: { readonly volumeName: string };
+  };
 }
+
+/**
+ * `empty`: it has never been used. `disposable`: it belongs to a preview, a pod or a task. `retained`: its
+ * PersistentVolume stays. `foreign`: its driver decides. `kept-for-a-day` and `unsupported`: the feature level
+ * is below 12.
+ */
+export type Fate =
+  | { readonly is: 'no-room'; readonly nodes: readonly string[] }
+  | { readonly is: 'kept' | 'kept-for-a-day' | 'empty' | 'disposable' | 'retained' | 'foreign' | 'unsupported' };
 
 export interface Keeping {
   /** A later namespace of the same name may be someone else's. */
   readonly namespaceUid: string;
   /** The reclaim policy that it gets back. */
   readonly policy: string;
-  /** How long it has been kept, by leaders' monotonic clocks. */
+  /** How long leaders of release 0.11.0 have kept it. */
   readonly hours: number;
   /** When its claim was deleted. Release 0.10.0 recorded neither this nor the next field. */
   readonly at?: string | undefined;
   readonly metadata?: ClaimMetadata | undefined;
+  /** Its data goes at once. From feature level 12. */
+  readonly isDisposable?: true;
 }
 
 const isKeeping = having({ namespaceUid: text, policy: text, hours: count, at: optional(text) });
@@ -52,13 +80,21 @@ export function keepingOf({ metadata }: PersistentVolume): Keeping | null {
   }
 }
 
-/** What a claim that gets the volume back inherits. Undefined if that is too large to remember. */
+export function withKeeping(volume: PersistentVolume, keeping: Keeping | null): PersistentVolume {
+  const { [keptAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
+  const annotations = keeping === null ? others : { ...others, [keptAnnotation]: JSON.stringify(keeping) };
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
+}
+
+/** What a claim that gets the volume back inherits. Labels alone if the rest is too large to remember. */
 export function lastingMetadataOf({
   metadata: { labels = {}, annotations = {} },
 }: KubeObject): ClaimMetadata | undefined {
+  const ofDeletion = [confinedClaimAnnotation, keptAtAnnotation, keepVolumeAnnotation];
   const own = Object.entries(annotations).filter(
-    ([key]) => !key.includes('kubernetes.io/') && key !== confinedClaimAnnotation && key !== keptAtAnnotation,
+    ([key]) => !key.includes('kubernetes.io/') && !ofDeletion.includes(key),
   );
-  const lasting = { labels, annotations: Object.fromEntries(own) };
-  return JSON.stringify(lasting).length <= volumeKeepingLimits.metadataCharsMax ? lasting : undefined;
+  return [{ labels, annotations: Object.fromEntries(own) }, { labels }].find(
+    (lasting) => JSON.stringify(lasting).length <= deletedVolumeLimits.metadataCharsMax,
+  );
 }

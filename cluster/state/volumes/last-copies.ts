@@ -15,14 +15,16 @@ import type { State } from '../state.ts';
 import { dnsObstacle } from '../ingress/zone.ts';
 import { storageServersIn } from '../nodes/servers.ts';
 import { withCordon } from '../../objects/records/nodes/chores.ts';
+import { deletedVolumeNamed } from './deleted-volumes.ts';
 
 export const volumeText = ({ claim, name }: VolumeHealth): string =>
   claim === null ? `volume ${name}` : `claim ${claim}`;
 
-/** The volumes without a PersistentVolume of which this node has a good copy. */
+/** The volumes without a PersistentVolume of which this node has a good copy. Deleted data holds up nothing. */
 const retainedOn = (state: State, name: string): readonly VolumeRecord[] =>
-  list<VolumeRecord>(state, volumeRecords).filter(({ retained }) =>
-    retained?.some(({ node, inSync }) => inSync && node === name),
+  list<VolumeRecord>(state, volumeRecords).filter(
+    ({ metadata, retained }) =>
+      retained?.some(({ node, inSync }) => inSync && node === name) && !deletedVolumeNamed(state, metadata.name),
   );
 
 /** Those of them that have no good copy on a node that stays. Nothing rebuilds their copies. */

@@ -10,6 +10,7 @@ import type {
   SwapTask,
 } from '../../objects/records/backups/volume-task.ts';
 import type { VolumeUse } from '../../objects/records/volumes/volume-use.ts';
+import type { DeletedSummary } from './deleted-volumes.ts';
 import type { Leftover } from './leftovers.ts';
 import type { VolumeHealth } from './replicated-volumes.ts';
 
@@ -19,6 +20,8 @@ export interface VolumeList {
   readonly volumes: readonly VolumeSummary[];
   readonly tasks: readonly TaskSummary[];
   readonly leftovers?: readonly Leftover[];
+  /** Absent before release 0.12.0. */
+  readonly deleted?: readonly DeletedSummary[];
   /** Whether each node can hold copies. */
   readonly nodes: readonly { readonly name: string; readonly problem: string | null }[];
   /** Set if the cluster has exactly two servers, and either can go on without the other. */
@@ -51,7 +54,19 @@ export interface SalvageAnswer {
   readonly rebuilds: boolean;
 }
 
-/** A name is that of a leftover file, or of a volume for all of its leftovers. */
+export interface ReserveRequest {
+  readonly volume: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export interface PruneAnswer {
+  readonly files: readonly Leftover[];
+  /** Absent before release 0.12.0. */
+  readonly deleted?: readonly DeletedSummary[];
+}
+
+/** A name is that of a deleted claim or its volume, of a leftover file, or of a volume for all of its leftovers. */
 export interface PruneRequest {
   readonly names: readonly string[];
   readonly force?: boolean;

@@ -1,5 +1,5 @@
-// What a restore in place leaves to a compose project: its stored variables, its protection, its list of deletions, and
-// the release numbers that it has used.
+// What a restore in place leaves to a compose project: its stored variables, its protection, and the release
+// numbers that it has used.
 
 import { canonicalText } from '../../../cluster/canonical.ts';
 import { at, fieldsOf, withAt } from '../../../cluster/objects/fields.ts';
@@ -22,8 +22,8 @@ export function withPresentFacts(saved: KubeObject, present: KubeObject): KubeOb
   if (isRecord(saved, releasesRecordName)) return withUsedNumbers(saved, present);
   if (!isRecord(saved, choicesRecordName)) return saved;
   const old = fieldsOf(choicesIn(saved));
-  const { isProtected = old['isProtected'], deletions } = fieldsOf(choicesIn(present));
-  return withAt(saved, 'data.choices', JSON.stringify({ ...old, isProtected, deletions }));
+  const { isProtected = old['isProtected'] } = fieldsOf(choicesIn(present));
+  return withAt(saved, 'data.choices', JSON.stringify({ ...old, isProtected }));
 }
 
 /** The timeline and the webhook have named the newer releases, so no other may get their numbers. */

@@ -9,6 +9,7 @@ import { moverImage } from '../../engines/images/archive.ts';
 import { kinds, podKind } from '../deploy/live/installed.ts';
 import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import { claimsNamedBy } from '../deploy/translate/deployed.ts';
+import { readKeptVolumes } from './deleted-volumes.ts';
 import { markPartial, partialCopyAnnotation } from './import-marks.ts';
 import { diskBytesOf, sparingDisk } from './local-room.ts';
 import { oneOffLabel, removePod, untilStarted } from './one-off-pod.ts';
@@ -72,7 +73,9 @@ export async function withClaimPlace<T>(
     };
     await place.tidy();
     if (textAt(await client.get(claim), 'spec.storageClassName') !== 'local') return await work(place);
-    return await work(sparingDisk(place, await diskBytesOf(client, pod.spec.nodeName ?? '')));
+    const diskBytes = await diskBytesOf(client, pod.spec.nodeName ?? '');
+    const { erasableBytes } = await readKeptVolumes(client, namespace);
+    return await work(sparingDisk(place, diskBytes, erasableBytes?.[access.claim]));
   } finally {
     finished.abort();
     await client.delete(manifest).catch(() => undefined);

@@ -19,15 +19,18 @@ export async function diskBytesOf(client: Client, node: string): Promise<number>
   return quantityValue(textAt(found, 'status.capacity.ephemeral-storage')) || Infinity;
 }
 
-/** The same place, which counts only the room above the disk's floor as free, and unpacks no more than that. */
-export function sparingDisk(place: Place, diskBytes: number): Place {
+/**
+ * The same place, which counts only the room above the disk's floor as free, and unpacks no more than that. The node
+ * erases `erasableBytes` of deleted data as the disk fills.
+ */
+export function sparingDisk(place: Place, diskBytes: number, erasableBytes = 0): Place {
   const floor = floorOf(diskBytes, undefined);
   let lastFreeBytes: number | undefined;
 
   async function measure(): Promise<Usage | null> {
     const usage = await place.measure();
     if (usage === null) return null;
-    lastFreeBytes = Math.max(0, usage.freeBytes - floor);
+    lastFreeBytes = Math.max(0, usage.freeBytes + erasableBytes - floor);
     return { ...usage, freeBytes: lastFreeBytes };
   }
 

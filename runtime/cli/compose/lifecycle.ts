@@ -6,7 +6,9 @@ import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { endRestore } from '../../admin/backup/points.ts';
 import { refuseContainerLosses } from '../../admin/compose/container-data.ts';
-import { keepVolumeOf } from '../../admin/compose/deleted-volumes.ts';
+import type { Fate } from '../../../cluster/objects/kinds/kept-volumes.ts';
+import { fatesOf, markDeletion } from '../../admin/compose/deleted-volumes.ts';
+import { canUndelete, fateText } from '../../admin/compose/fate-text.ts';
 import { prepareFreshFiles } from '../../admin/compose/fresh-files.ts';
 import { startServices, stopServices, withDependencies, withFollowers } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
@@ -183,8 +185,13 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
       isOwnedVolume(each, file, labels) &&
       (names.length === 0 || theirs.includes(each.metadata.name)),
   );
-  const losses = isProtected ? lossesOfDown(services, installed, claims) : [];
+  const fates = await fatesOf(client, namespace, claims, !isProtected);
+  const losses = isProtected ? lossesOfDown(services, installed, fates) : [];
   await confirmLosses({ project: project.name, losses }, flags);
+
+  // `--confirm` has skipped the list of losses, but this one can't be undone.
+  for (const [name, fate] of fates)
+    if (fate.is === 'no-room') computer().console.error(`Deleting the volume ${name}: ${fateText(fate, 0)}.`);
 
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
   await halt(project, services, flags, schedules, () => undefined);
@@ -203,7 +210,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
         'Pass --remove-orphans or --profile.',
     );
   if (flags.volumes !== true) return;
-  await deleteClaims(project, claims, staying, isProtected);
+  await deleteClaims(project, claims, staying, fates);
   if (staying.length === 0) mentionKeptFolders(namespace, installed);
 }
 
@@ -220,7 +227,7 @@ function mentionKeptFolders(namespace: string, installed: readonly KubeObject[])
 function lossesOfDown(
   services: readonly LiveService[],
   installed: readonly KubeObject[],
-  claims: readonly KubeObject[],
+  fates: ReadonlyMap<string, Fate>,
 ): string[] {
   const sites = installed.filter(
     (each) =>
@@ -229,9 +236,7 @@ function lossesOfDown(
   return [
     ...sites.flatMap(hostsOf).map(domainLoss),
     ...services.map(({ name }) => serviceLoss(name)),
-    ...claims.map(
-      ({ metadata }) => `the volume ${metadata.name} would be deleted, but could be brought back for a day`,
-    ),
+    ...[...fates].map(([name, fate]) => `the volume ${name} would be deleted; ${fateText(fate, computer().wallMs())}`),
   ];
 }
 
@@ -249,10 +254,11 @@ async function deleteClaims(
   { client, namespace }: LiveProject,
   claims: readonly KubeObject[],
   staying: readonly LiveService[],
-  keepsVolumes: boolean,
+  fates: ReadonlyMap<string, Fate>,
 ): Promise<void> {
   const { items: pods } = await client.list<Pod>(podKind, { namespace });
-  const at = rfc3339(computer().wallMs());
+  const atMs = computer().wallMs();
+  let isAnyKept = false;
   for (const claim of claims) {
     const { name } = claim.metadata;
     const user =
@@ -262,11 +268,14 @@ async function deleteClaims(
       computer().console.error(`The volume ${name} stays, because ${user} uses it.`);
       continue;
     }
-    const isKept = keepsVolumes && (await keepVolumeOf(client, claim, at));
+    const fate = fates.get(name) as Fate;
+    await markDeletion(client, claim, fate, rfc3339(atMs));
     await client.delete(claim);
     const isGone = async (): Promise<boolean> => (await client.get(claim)) === null;
     if (!(await within({ pollMs: 300, timeoutMs: claimGoneMsMax }, isGone)))
       throw new Error(`the volume ${name} is not deleted yet; see \`kubectl -n ${namespace} describe pvc ${name}\``);
-    done(`volume ${name}: deleted${isKept ? '; for a day, `shoal compose data undelete` brings it back' : ''}`);
+    done(`volume ${name}: deleted; ${fateText(fate, atMs)}`);
+    if (canUndelete(fate)) isAnyKept = true;
   }
+  if (isAnyKept) computer().console.log('`shoal compose data undelete` brings the data back.');
 }

@@ -1,10 +1,12 @@
-// `shoal compose data undelete`: brings back the volumes that `down --volumes` removed.
+// `shoal compose data undelete`: brings back the volumes that `down --volumes` has removed, or that went with the namespace.
 
 import {
   awaitDeletions,
   claimAgain,
+  ensureNamespace,
   listDeletions,
   namesIn,
+  reserveFor,
   successorsOf,
 } from '../../admin/compose/deleted-volumes.ts';
 import type { Deletion } from '../../admin/compose/deleted-volumes.ts';
@@ -22,25 +24,32 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
   const project = await nameProject(flags);
   const { name, namespace } = project;
   await awaitDeletions(project.client, namespace);
-  if ((await listDeletions(project.client, namespace)).length === 0)
-    throw new Error(`${name} has no deleted volumes to bring back; they are kept for a day, except in a preview`);
+  const found = await listDeletions(project.client, namespace);
+  if (found.length === 0)
+    throw new Error(
+      `${name} has no deleted volumes to bring back. An administrator sees all of them with \`shoal volume\``,
+    );
+  // Only an administrator is told of an earlier namespace's volumes.
+  const isNew = found.every(({ isOrphan }) => isOrphan) && (await ensureNamespace(project.client, namespace));
   await locked(project, 'data undelete', 'replaceData', async ({ client }) => {
-    const { at, claims } = choose(await listDeletions(client, namespace), flags.at);
+    const { at, claims, isOrphan } = choose(await listDeletions(client, namespace), flags.at, isNew);
     const newer = await successorsOf(client, namespace, claims);
     if (newer.length > 0)
       throw new Error(
         `nothing was changed, because ${name} has newer volumes in their place: ${newer.join(', ')}.\n` +
           `Remove those with \`shoal compose down -v\`, and then run \`shoal compose data undelete --at ${at}\`.`,
       );
-    const gone: string[] = [];
+    if (isOrphan) for (const claim of claims) await reserveFor(client, namespace, claim);
+    const failures: string[] = [];
     for (const claim of claims) {
-      if (await claimAgain(client, namespace, claim)) computer().console.log(`volume ${claim.metadata.name}: back`);
-      else gone.push(claim.metadata.name);
+      const failure = await claimAgain(client, namespace, claim);
+      if (failure === null) computer().console.log(`volume ${claim.metadata.name}: back`);
+      else failures.push(`the volume ${claim.metadata.name} has not come back, because ${failure}`);
     }
-    if (gone.length > 0) throw new Error(`the cluster no longer has ${gone.join(', ')}; restore a backup instead`);
+    if (failures.length > 0) throw new Error(failures.join('\n'));
     // An interrupted `down` and its repetition are two deletions, and `up` would create the other's volumes empty.
     for (const other of await listDeletions(client, namespace))
-      if ((await successorsOf(client, namespace, other.claims)).length === 0)
+      if (other.isOrphan === isOrphan && (await successorsOf(client, namespace, other.claims)).length === 0)
         warn(
           `still deleted: ${namesIn(other)}. If the services need that data, first run \`shoal compose data undelete --at ${other.at}\``,
         );
@@ -48,9 +57,14 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
   computer().console.log('Start the services with `shoal compose up`.');
 }
 
-function choose(deletions: readonly Deletion[], time: string | undefined): Deletion {
-  const [only, other] = deletions.filter(({ at }) => time === undefined || at === time);
+/** The data of an earlier namespace goes to the users of an existing one only if it is asked for by its time. */
+function choose(deletions: readonly Deletion[], time: string | undefined, isNewNamespace: boolean): Deletion {
+  const [only, other] = deletions.filter(({ at, isOrphan }) =>
+    time === undefined ? isNewNamespace || !isOrphan : at === time,
+  );
   if (only !== undefined && other === undefined) return only;
-  const choices = deletions.map((each) => `  --at ${each.at}   ${namesIn(each)}`);
+  const choices = deletions.map(
+    (each) => `  --at ${each.at}   ${namesIn(each)}${each.isOrphan ? ' (from an earlier namespace of this name)' : ''}`,
+  );
   throw new Error(['choose the deletion to undo:', ...choices].join('\n'));
 }

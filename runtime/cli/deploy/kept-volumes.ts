@@ -11,13 +11,11 @@ export async function keptVolumeWarnings(
 ): Promise<string[]> {
   if (newClaims.length === 0) return [];
   return (await listDeletions(client, namespace))
-    .filter(
-      ({ claims, hoursLeft }) => hoursLeft > 0 && claims.some((old) => newClaims.some((claim) => replaces(claim, old))),
-    )
+    .filter(({ claims }) => claims.some((old) => newClaims.some((claim) => replaces(claim, old))))
     .map(
       (deletion) =>
         `this deployment starts on empty volumes. The old data of ${namesIn(deletion)}, deleted at ${deletion.at}, ` +
-        `is kept for up to ${deletion.hoursLeft} h more. To get it back, remove the new volumes with ` +
+        `is ${deletion.until === undefined ? 'still kept' : `kept until ${deletion.until}`}. To get it back, remove the new volumes with ` +
         `\`shoal compose down -v\`, and run \`shoal compose data undelete --at ${deletion.at}\``,
     );
 }

@@ -1,4 +1,5 @@
-// `shoal volume salvage` starts a claim from a chosen copy, and `shoal volume prune` deletes leftover files.
+// `shoal volume salvage` brings a deleted claim back or starts one from a chosen copy, and `shoal volume prune` erases
+// deleted volumes and leftover files.
 
 import {
   copiesAnnotation,
@@ -10,6 +11,7 @@ import { leftoverName, splitVolumeName } from '../../../cluster/state/volumes/le
 import type { Leftover } from '../../../cluster/state/volumes/leftovers.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import type {
+  PruneAnswer,
   PruneRequest,
   SalvageAnswer,
   SalvageRequest,
@@ -23,6 +25,9 @@ import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { agreed } from '../../client/ask.ts';
 import { leftoverTable } from './volume.ts';
+import { bringBack, chooseDeleted, deletedTable, formerClaimOf } from './volume-deleted.ts';
+import { endpointOf } from '../../client/kubeconfig.ts';
+import { projectClient } from '../../admin/deploy/live/client.ts';
 
 export interface SalvageFlags extends ClientFlags {
   readonly namespace: string;
@@ -48,6 +53,8 @@ export async function salvage(given: string, flags: SalvageFlags): Promise<void>
   const client = openClient(flags);
   const all = await listVolumes(client);
   const claim = given.includes('/') ? given : `${flags.namespace}/${given}`;
+  const deleted = chooseDeleted(all, claim, flags.from);
+  if (deleted !== null) return bringBack(projectClient(endpointOf(flags)), deleted, claim, flags);
   const request = requestFor(all, claim, given, flags.from);
   const isSplit = request.split === true;
   const volume = isSplit ? splitVolumeName(request) : request.volume;
@@ -134,7 +141,8 @@ function missingChoice(claim: string, own: VolumeSummary | undefined, leftovers:
     ),
     ...leftovers.filter((file) => own === undefined || file.volume === own.name).map(leftoverName),
   ];
-  if (choices.length === 0) return new Error(`no node reports a copy for ${claim}; see \`shoal volume\``);
+  if (choices.length === 0)
+    return new Error(`no node reports a copy or deleted data for ${claim}; see \`shoal volume\``);
   return new WrongCall(`pick a copy with --from:\n  ${choices.join('\n  ')}`);
 }
 
@@ -172,21 +180,26 @@ async function missingObjects(
 
 export async function prune(names: readonly string[], flags: PruneFlags): Promise<void> {
   const client = openClient(flags);
-  const post = (request: PruneRequest): Promise<{ files: readonly Leftover[] }> =>
+  const post = (request: PruneRequest): Promise<PruneAnswer> =>
     client.json('POST', `${volumesPath}/prune`, { ...request, force: flags.force === true });
-  const { files } = await post({ names, dryRun: true });
-  computer().console.log(leftoverTable(files, (await listVolumes(client)).volumes));
-  if (flags.yes !== true) await agreed('prune', 'These files will be deleted for good. ');
+  const { files, deleted = [] } = await post({ names, dryRun: true });
+  if (deleted.length > 0) computer().console.log(deletedTable(deleted));
+  if (files.length > 0) computer().console.log(leftoverTable(files, (await listVolumes(client)).volumes));
+  if (flags.yes !== true) await agreed('prune', 'This data will be erased for good. ');
   // Only what was shown, whatever else has become a leftover since.
-  const shown = files.map(leftoverName);
+  const shown = [...deleted.map(({ name }) => name), ...files.map(leftoverName)];
   await post({ names: shown });
   const untilMs = computer().nowMs() + pruneWaitMs;
-  await watchVolumes(client, ({ leftovers = [] }) => {
-    const left = leftovers.find((file) => shown.includes(leftoverName(file)));
+  await watchVolumes(client, (found) => {
+    const [left] = [
+      ...(found.deleted ?? []).map(({ name, nodes }) => ({ name, node: nodes[0] })),
+      ...(found.leftovers ?? []).map((file) => ({ name: leftoverName(file), node: file.node })),
+    ].filter(({ name }) => shown.includes(name));
     if (left === undefined) return true;
     if (computer().nowMs() > untilMs)
-      throw new Error(`node ${left.node} has yet to delete ${leftoverName(left)}; it keeps trying`);
+      throw new Error(`node ${left.node} has yet to delete ${left.name}; it keeps trying`);
     return undefined;
   });
-  computer().console.log(`Deleted ${files.length} ${files.length === 1 ? 'file' : 'files'}.`);
+  if (deleted.length > 0) computer().console.log(`Erased the data of ${deleted.map(formerClaimOf).join(', ')}.`);
+  if (files.length > 0) computer().console.log(`Deleted ${files.length} ${files.length === 1 ? 'file' : 'files'}.`);
 }

@@ -21,6 +21,7 @@ import type { WriteGuard } from '../../client/transport.ts';
 import { transferText } from '../../../cluster/objects/records/backups/task-progress.ts';
 import { transfersOf } from '../../../cluster/state/backups/volume-tasks.ts';
 import { progressPrinter } from '../../client/progress-lines.ts';
+import { deletedAdvice, deletedTable, formerClaimOf } from './volume-deleted.ts';
 
 interface ClaimFlags extends ClientFlags {
   readonly namespace: string;
@@ -42,8 +43,11 @@ const sizeText = (bytes: number): string =>
   bytes > 0 && bytes % 2 ** 30 === 0 ? `${bytes / 2 ** 30}Gi` : mebibytes(bytes);
 
 /** A volume that has no claim goes by its own name. */
+const isNamed = ({ claim, name }: VolumeSummary, given: string, flags: ClaimFlags): boolean =>
+  claim === qualified(given, flags) || name === given;
+
 export function volumeOf({ volumes }: VolumeList, given: string, flags: ClaimFlags): VolumeSummary {
-  const found = volumes.find(({ claim, name }) => claim === qualified(given, flags) || name === given);
+  const found = volumes.find((each) => isNamed(each, given, flags));
   if (found !== undefined) return found;
   throw new Error(
     `there is no bound local or replicated claim ${qualified(given, flags)}; \`shoal volume\` lists them`,
@@ -52,12 +56,17 @@ export function volumeOf({ volumes }: VolumeList, given: string, flags: ClaimFla
 
 export async function list(claim: string | undefined, flags: ListFlags): Promise<void> {
   const all = await listVolumes(openClient(flags));
-  const volumes = claim === undefined ? all.volumes : [volumeOf(all, claim, flags)];
+  const deleted = (all.deleted ?? []).filter(
+    (each) => claim === undefined || claim === each.name || qualified(claim, flags) === formerClaimOf(each),
+  );
+  const isGone = claim !== undefined && deleted.length > 0 && !all.volumes.some((each) => isNamed(each, claim, flags));
+  const chosen = claim === undefined || isGone ? [] : [volumeOf(all, claim, flags)];
+  const volumes = claim === undefined ? all.volumes : chosen;
   const tasks = all.tasks.filter(
     (task) => !isFinished(task) && (claim === undefined || claimText(task.claim) === volumes[0]?.claim),
   );
   const leftovers = (all.leftovers ?? []).filter(({ volume }) => claim === undefined || volume === volumes[0]?.name);
-  const shown = { volumes, tasks, leftovers };
+  const shown = { volumes, tasks, leftovers, deleted };
   computer().console.log(flags.output === 'json' ? JSON.stringify(shown, null, 2) : page(shown));
   if (claim === undefined || flags.output === 'json') return;
   const choices = { 'The data journal': volumes[0]?.dataJournal, 'Write-through': volumes[0]?.writeThrough };
@@ -88,7 +97,7 @@ export function leftoverTable(files: readonly Leftover[], volumes: readonly Volu
 
 const leftoverAdvice = '`shoal volume salvage` starts a claim from such a file, and `shoal volume prune` deletes it.';
 
-function page({ volumes, tasks, leftovers = [] }: Omit<VolumeList, 'nodes'>): string {
+function page({ volumes, tasks, leftovers = [], deleted = [] }: Omit<VolumeList, 'nodes'>): string {
   const sorted = volumes.toSorted((a, b) => ((a.claim ?? a.name) < (b.claim ?? b.name) ? -1 : 1));
   const rows = sorted.map((volume) => [
     volume.claim ?? volume.name,
@@ -119,6 +128,7 @@ function page({ volumes, tasks, leftovers = [] }: Omit<VolumeList, 'nodes'>): st
         : `- ${claimText(claim)}: ${action} is ${node === null ? 'waiting for a node' : `${phase} on ${node}`}${message && `; last failure ${message}`}`,
     ),
     ...transfersOf(tasks).map((transfer) => `- ${transferText(transfer)}`),
+    ...(deleted.length === 0 ? [] : ['', deletedTable(deleted), deletedAdvice]),
     ...(leftovers.length === 0 ? [] : ['', leftoverTable(leftovers, volumes), leftoverAdvice]),
   ].join('\n');
 }

@@ -16,6 +16,7 @@ import { runTool } from '../command.ts';
 import { diskUsage } from '../disk-usage.ts';
 import { singleFlight, thresholdOf } from '../pressure.ts';
 import type { RuntimeStorage } from '../pressure.ts';
+import { erasableAmounts } from '../reserve-size.ts';
 import { lastingNewFiles, newScan, writtenBytes, writtenFiles } from './open-files.ts';
 import type { WrittenFile } from './open-files.ts';
 import { createReserve } from './reserve.ts';
@@ -68,7 +69,7 @@ export function createDiskSpace(options: DiskSpaceOptions): DiskSpacePort & { cl
     isInMemory = type === tmpfsMagic;
     return {
       holdsLayers,
-      free: { bytes: bavail * bsize, inodes: ffree },
+      free: { bytes: bavail * bsize + erasableAmounts().bytes, inodes: ffree + erasableAmounts().inodes },
       capacity: { bytes: blocks * bsize, inodes: files },
       threshold: {
         bytes: thresholdOf(thresholds, 'nodefs.available', blocks * bsize),

@@ -5,6 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { runTool } from '../../host/command.ts';
+import { erasableAmounts } from '../../host/reserve-size.ts';
 import { requireDisk } from '../volumes/disks.ts';
 import { EngineError } from './failure.ts';
 import { flushPaths, mkdirCommand, tool } from './tools.ts';
@@ -184,10 +185,10 @@ export async function sizeOf(path: string): Promise<number | null> {
 export const roomForBlocks = async (dir: string): Promise<number> =>
   Math.max(volumeEngineLimits.savedBlocksMin, Math.floor((await freeBytes(dir)) / volumeEngineLimits.hashBlockBytes));
 
-/** The room for new copies in a peer's directory. */
+/** The room for new copies in a peer's directory, including what deleted data takes. */
 export async function freeBytes(dir: string): Promise<number> {
   const lines = await tool('stat', '-f', '-c', '%i %S %b %a', join(dir, 'volumes'), dir);
   const [[id, blockBytes, blocks, free] = [], [peersId] = []] = lines.split('\n').map((line) => line.split(' '));
   const kept = id === peersId ? Number(blocks) * volumeEngineLimits.sharedDiskFreeShareMin : 0;
-  return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes));
+  return Math.max(0, Math.floor(Number(free) - kept) * Number(blockBytes) + erasableAmounts().bytes);
 }

@@ -1,7 +1,7 @@
 // The program that runs one session of volume tasks. Its arguments are the peer's directory and the session's number.
 // It answers each request with lines of progress, and then one reply. Before a pause, it asks which processes to stop.
 
-import { once } from 'node:events';
+import { on } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { TaskReply } from '../../../cluster/ports/volume-tasks.ts';
 import { noteReserve } from '../../host/reserve-size.ts';
@@ -25,12 +25,16 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => i
 
 async function askForPids(): Promise<Pids> {
   print({ wantsPids: true });
-  const [line] = (await once(input, 'line', { signal: ending.signal })) as [string];
-  return (JSON.parse(line) as SessionInput).pids;
+  for await (const [line] of on(input, 'line', { signal: ending.signal })) {
+    const answer = JSON.parse(line as string) as SessionInput;
+    if ('pids' in answer) return answer.pids;
+  }
+  throw new Error('the peer has ended the session');
 }
 
 input.on('line', (line) => {
   const request = JSON.parse(line) as SessionInput;
+  if ('newReserve' in request) noteReserve(request.newReserve ?? undefined);
   if (!('call' in request)) return;
   meter.reset();
   noteReserve(request.reserve);

@@ -1,13 +1,17 @@
 // The directories of the built-in provisioner's volumes.
 
-import { mkdir, open, stat } from 'node:fs/promises';
+import { lstat, mkdir, open, rename, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { LocalSource } from '../../../cluster/ports/volumes.ts';
+import { volumeLimits } from '../../../cluster/limits/volumes.ts';
+import type { SpaceUnit } from '../../../cluster/ports/disk-space.ts';
+import type { LocalSource, VolumeResult } from '../../../cluster/ports/volumes.ts';
+import { diskUsage } from '../../host/disk-usage.ts';
 import { requireDisk } from './disks.ts';
 import { ignoring, resolveExisting } from './file-tree.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { createOpenDirectory } from './ownership.ts';
-import { removeTree } from './removal.ts';
+import { whileBusy } from './progress.ts';
+import { removeTree, requireNoMount } from './removal.ts';
 
 /** Pods that share a claim may start together. */
 const creating = new Map<string, Promise<void>>();
@@ -35,8 +39,32 @@ export async function deleteLocalVolume(storage: NodeStorage, handle: string): P
   const path = await locate(storage, handle);
   // Otherwise the volume would count as deleted, and its data would stay on the absent disk.
   await requireDisk(storage, dirname(path));
-  await removeTree(storage, path);
+  await requireNoMount(path);
+  // Deleted data may be asked for again, so a half-erased directory must not pass for it.
+  await removeTree(storage, trashOf(path));
+  if ((await ignoring(['ENOENT'], rename(path, trashOf(path)))) === null) return;
+  await syncDirectory(dirname(path));
+  await removeTree(storage, trashOf(path));
 }
+
+export async function findDeletedVolume(storage: NodeStorage, handle: string): Promise<VolumeResult> {
+  const path = await locate(storage, handle);
+  await requireDisk(storage, dirname(path));
+  if ((await ignoring(['ENOENT'], lstat(path))) !== null) return {};
+  await removeTree(storage, trashOf(path));
+  return { isMissing: true };
+}
+
+export async function measureDeletedVolume(storage: NodeStorage, handle: string): Promise<VolumeResult> {
+  if ((await findDeletedVolume(storage, handle)).isMissing) return { isMissing: true };
+  const path = await locate(storage, handle);
+  // A tree that takes too long to walk is still there. It only doesn't count as free.
+  const amount = async (unit: SpaceUnit): Promise<number> =>
+    (await whileBusy(diskUsage(path, unit, volumeLimits.measureTimeoutMs / 2))) ?? 0;
+  return { amounts: { bytes: await amount('bytes'), inodes: await amount('inodes') } };
+}
+
+const trashOf = (path: string): string => `${path}~erased`;
 
 /** `volumes` may be a link to another disk. */
 async function locate(storage: NodeStorage, handle: string): Promise<string> {
@@ -48,8 +76,10 @@ async function locate(storage: NodeStorage, handle: string): Promise<string> {
 export async function createDurably(path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await createOpenDirectory(path);
-  for (const each of [path, dirname(path), dirname(dirname(path))]) {
-    const handle = await open(each);
-    await handle.sync().finally(() => handle.close());
-  }
+  for (const each of [path, dirname(path), dirname(dirname(path))]) await syncDirectory(each);
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const handle = await open(path);
+  await handle.sync().finally(() => handle.close());
 }

@@ -15,7 +15,7 @@ import { createDirectories, mountPointMode } from './atomic-writer.ts';
 import { updateEtcFile } from './etc-file.ts';
 import { ignoring, usageOf } from './file-tree.ts';
 import { findVolume, linkClaim } from './kubelet-root.ts';
-import { deleteLocalVolume } from './local.ts';
+import { deleteLocalVolume, findDeletedVolume, measureDeletedVolume } from './local.ts';
 import { unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { whileBusy } from './progress.ts';
@@ -40,6 +40,10 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
       return measure(storage, call.pod, call.names);
     case 'measure-local':
       return measureLocal(storage, call.handle);
+    case 'measure-deleted':
+      return measureDeletedVolume(storage, call.handle);
+    case 'find-deleted':
+      return findDeletedVolume(storage, call.handle);
     case 'list':
       return { pods: listPods(storage) };
     case 'mount-point':

@@ -35,9 +35,13 @@ export const hasPodFiles = (path: string): boolean =>
   isDirectory(path) &&
   (ownedIn(path, podLayout).length > 0 || foreignIn(path, podLayout).length === 0);
 
-export async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
+export async function requireNoMount(root: string): Promise<void> {
   const [mounted] = await mountsWithin(root);
   if (mounted !== undefined) throw new Error(`can't delete ${root} while ${mounted} is mounted; unmount it`);
+}
+
+export async function removeTree({ engine }: NodeStorage, root: string): Promise<void> {
+  await requireNoMount(root);
   if ((await ignoring(['EACCES', 'EPERM'], remove(Buffer.from(root)))) !== null) return;
   // Containers create files as users that a peer without root has no power over.
   if (engine === undefined) throw new Error(`can't delete ${root}: permission denied`);

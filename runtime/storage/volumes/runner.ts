@@ -49,5 +49,5 @@ export function createRunner(storage: NodeStorage): Runner {
 
 function reachesOtherDisks(call: VolumeCall): boolean {
   if (call.call === 'set-up') return ['host', 'nfs', 'local'].includes(call.source.kind);
-  return ['sub-path', 'mount-point', 'delete-local'].includes(call.call);
+  return ['sub-path', 'mount-point', 'delete-local', 'measure-deleted', 'find-deleted'].includes(call.call);
 }

@@ -137,6 +137,13 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
         if (!files.has(path)) return { ok: true, bytes: {}, isMissing: true };
         return { ok: true, bytes: { [call.handle]: bytesIn(path) } };
       }
+      case 'find-deleted':
+      case 'measure-deleted': {
+        const path = `/volumes/${call.handle}`;
+        if (within(path).length === 0) return { ok: true, isMissing: true };
+        if (call.call === 'find-deleted') return { ok: true };
+        return { ok: true, amounts: { bytes: bytesIn(path), inodes: within(path).length } };
+      }
       case 'mount-point':
       case 'release-sub-paths':
         return { ok: true };

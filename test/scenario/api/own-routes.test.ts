@@ -108,7 +108,7 @@ const requests = [
   'POST volumes/tasks {}',
   'GET volumes/tasks/missing',
   'DELETE volumes/tasks/missing',
-  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair', 'accept-loss', 'dismiss'].map(
+  ...['switch', 'open', 'salvage', 'accept', 'prune', 'compare', 'repair', 'accept-loss', 'dismiss', 'reserve'].map(
     (step) => `POST volumes/${step} {}`,
   ),
   'GET missing',

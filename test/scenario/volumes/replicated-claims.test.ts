@@ -124,6 +124,10 @@ test('a claim grows when its pod restarts, and its copies go with it, also from 
   accepted(scene.call(1, 'DELETE', '/apis/apps/v1/namespaces/default/statefulsets/db'), 200);
   accepted(scene.call(1, 'DELETE', claimPath), 200);
   scene.until('the volume to go', () => list(scene.state(), 'core/persistentvolumes').length === 0, 24_000);
+  scene.pass(1_000);
+  assert.equal(scene.files(), [1, 1, 1]);
+  accepted(scene.call(1, 'POST', '/shoal/v1/volumes/prune', { names: ['default/data-db-0'] }), 200);
+  scene.pass(1_000);
   assert.equal(scene.files(), [0, 0, 1]);
   scene.until('the last copy to go', () => scene.record() === undefined, 40_000);
   assert.equal(scene.files(), [0, 0, 0]);

@@ -50,13 +50,16 @@ test('data survives a power cut, a Secret comes back, and both go when they are 
   assert.equal([isReady(scene.pods()[0]), contents()], [true, ['committed', 'hidden']]);
   for (const [resource, left] of [
     ['pods', ['committed']],
-    ['persistentvolumeclaims', []],
+    ['persistentvolumeclaims', ['committed']],
   ]) {
     accepted(scene.call(1, 'DELETE', `${home}/${resource}/db`), 200);
     scene.pass(90_000);
     assert.equal(contents(), left);
   }
   assert.equal(scene.call(1, 'GET', '/api/v1/persistentvolumes').object.items, []);
+  accepted(scene.call(1, 'POST', '/shoal/v1/volumes/prune', { names: ['default/db'] }), 200);
+  scene.pass(1_000);
+  assert.equal(contents(), []);
 });
 
 test('a pod that ends while its peer is down leaves no Secret behind', () => {

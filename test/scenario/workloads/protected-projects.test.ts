@@ -4,7 +4,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 import { get } from '../../../cluster/state/query.ts';
-import { remember } from '../../../runtime/admin/deploy/live/choices.ts';
 import { backUp, composeFile, restore, withShop } from './deployed-shop.ts';
 
 const web = (options) => ({
@@ -39,8 +38,11 @@ test("dropping a project's domain, password or service needs its name", () =>
 test('volumes that `down -v` removes from a project come back, but never over newer ones', () =>
   withShop(composeFile({}), async (shop) => {
     const first = shop.volume();
-    assert.match(await shop.succeeds('compose down -v --confirm shop'), /`shoal compose data undelete` brings it back/);
-    assert.match(await shop.succeeds('deploy'), /old data of data, deleted at .* up to 24 h more.*undelete --at /);
+    assert.match(
+      await shop.succeeds('compose down -v --confirm shop'),
+      /`shoal compose data undelete` brings the data back/,
+    );
+    assert.match(await shop.succeeds('deploy'), /old data of data, deleted at .* until 2026-01-08T.*undelete --at /);
     const second = shop.volume();
     assert.is.not(second, first);
     const [, undelete] = /newer volumes in their place: data[^]*`shoal (.*)`\.$/.exec(
@@ -52,9 +54,7 @@ test('volumes that `down -v` removes from a project come back, but never over ne
     await shop.succeeds(undelete);
     await shop.succeeds('deploy');
     assert.is(shop.volume(), first);
-    const policyOf = (name) =>
-      get(shop.cluster.state(), `core/persistentvolumes//${name}`).spec.persistentVolumeReclaimPolicy;
-    assert.equal([policyOf(first), policyOf(second)], ['Delete', 'Retain']);
+    assert.match(await shop.succeeds('volume'), RegExp(`DELETED CLAIM.*\nshop/data .* ${second}\n`));
   }));
 
 test("a restore doesn't change the list of deleted volumes", () =>
@@ -84,43 +84,60 @@ test('a release that a restore has dropped keeps its number', () =>
     );
   }));
 
-test("deleting a project's namespace frees its volumes at once", () =>
+test("a project's volumes come back after its namespace has gone, but not unasked into a later one", () =>
   withShop(composeFile({}), async (shop) => {
-    const key = `core/persistentvolumes//${shop.volume()}`;
-    await shop.cluster.client.delete(get(shop.cluster.state(), 'core/namespaces//shop'));
-    assert.ok(await shop.cluster.within(120_000, () => get(shop.cluster.state(), key) === null));
-  }));
-
-test('a restored cluster has no kept volumes, because no backup has their contents', () =>
-  withShop(composeFile({}), async (shop) => {
-    const key = `core/persistentvolumes//${shop.volume()}`;
-    await shop.succeeds('compose down -v --confirm shop');
-    const sources = { contents: { repository: {}, claims: [] }, allowsEmpty: false };
-    assert.equal([...restoredClaims(shop.cluster.state(), sources, assert.unreachable)], [[key, null]]);
-  }));
-
-test('the deletions that release 0.10.0 recorded still count', () =>
-  withShop(composeFile({}), async (shop) => {
-    const { client } = shop.cluster;
-    const claim = get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data');
-    await shop.succeeds('compose down --confirm shop');
-    await client.patch(claim, { metadata: { annotations: { 'shoal.dev/keep-volume': 'true' } } });
-    await client.delete(claim);
-    await shop.sleep(5_000);
-    const volume = get(shop.cluster.state(), `core/persistentvolumes//${claim.spec.volumeName}`);
-    const { namespaceUid, policy, hours } = JSON.parse(volume.metadata.annotations['shoal.dev/kept']);
-    const annotations = { 'shoal.dev/kept': JSON.stringify({ namespaceUid, policy, hours }) };
-    await client.patch(volume, { metadata: { annotations } });
-    const { apiVersion, kind, metadata, spec } = claim;
-    const claims = [{ apiVersion, kind, metadata: { name: 'data', labels: metadata.labels }, spec }];
-    await remember(client, 'shop', { deletions: [{ at: '1970-01-01T00:01:00Z', claims }] });
-    await shop.succeeds('compose data undelete --at 1970-01-01T00:01:00Z');
-    assert.is(shop.volume(), claim.spec.volumeName);
-    assert.equal(get(shop.cluster.state(), 'core/persistentvolumeclaims/shop/data').metadata.labels, metadata.labels);
+    const first = shop.volume();
+    const namespace = () => get(shop.cluster.state(), 'core/namespaces//shop');
+    async function deleteNamespace() {
+      await shop.cluster.client.delete(namespace());
+      assert.ok(await shop.cluster.within(120_000, () => namespace() === null));
+    }
+    await deleteNamespace();
+    assert.is(get(shop.cluster.state(), `core/persistentvolumes//${first}`), null);
+    await shop.succeeds('compose data undelete');
     await shop.succeeds('deploy');
-    await shop.succeeds('compose down -v --confirm shop');
-    assert.match(await shop.fails('compose data undelete --at 1970-01-01T00:01:00Z'), /--at 2026/);
+    assert.is(shop.volume(), first);
+    await deleteNamespace();
+    await shop.cluster.client.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } });
+    const [, at] = /(--at \S+) +data \(from an earlier namespace/.exec(await shop.fails('compose data undelete'));
+    await shop.succeeds(`compose data undelete ${at}`);
+    assert.is(shop.volume(), first);
   }));
+
+test('`down -v` says until when the data is kept, or before it acts that there is no room', () =>
+  withShop(composeFile({}), async (shop) => {
+    assert.match(await shop.fails('compose down -v'), /data would be deleted; its data is kept until 2026-01-08T/);
+    const { engine } = shop.cluster.world.machine(1);
+    engine.otherBytes = () => engine.diskBytes - 2 ** 30;
+    await shop.sleep(35_000);
+    assert.match(await shop.fails('compose down -v'), /data would be deleted; .* no room to keep it on peer-1/);
+    const output = await shop.succeeds('compose down -v --confirm shop');
+    assert.match(output, /Deleting the volume data: .* no room to keep it[^]*db: removed/);
+    assert.not.match(output, 'undelete');
+  }));
+
+test('a volume that is kept below feature level 12 comes back, before and after the upgrade', () =>
+  withShop(
+    composeFile({}),
+    async (shop) => {
+      const first = shop.volume();
+      const volume = () => get(shop.cluster.state(), `core/persistentvolumes//${first}`);
+      assert.match(await shop.succeeds('compose down -v --confirm shop'), /kept until 2026-01-02T/);
+      await shop.succeeds('compose data undelete');
+      assert.is(volume().spec.persistentVolumeReclaimPolicy, 'Delete');
+      await shop.succeeds('deploy');
+      await shop.succeeds('compose down -v --confirm shop');
+      assert.is(volume().spec.persistentVolumeReclaimPolicy, 'Retain');
+      const sources = { contents: { repository: {}, claims: [] }, allowsEmpty: false };
+      const replaced = [...restoredClaims(shop.cluster.state(), sources, assert.unreachable)];
+      assert.equal(replaced, [[`core/persistentvolumes//${first}`, null]], 'no backup has its contents');
+      await shop.succeeds('upgrade you@peer-1 --release ~/next --yes');
+      assert.ok(await shop.cluster.within(60_000, () => volume() === null));
+      await shop.succeeds('compose data undelete');
+      assert.equal([shop.volume(), volume().spec.persistentVolumeReclaimPolicy], [first, 'Delete']);
+    },
+    { isOld: true },
+  ));
 
 test('an undelete names the volumes that the other half of an interrupted `down -v` has removed', () => {
   const file = composeFile({});

@@ -24,6 +24,7 @@ import {
 } from '../../../../cluster/state/backups/volume-tasks.ts';
 import type { ReconcileContext, Reconciliation } from '../controller.ts';
 import { warningOf } from '../steps.ts';
+import { withPhase } from '../volume/binding.ts';
 import { serversIn } from '../../../../cluster/state/nodes/servers.ts';
 
 /**
@@ -77,7 +78,7 @@ export function leaveLostVolume(state: State, task: RestoreTask, context: Reconc
     };
     const ops = [
       updateOp(storage.claims, claim, { ...claim, metadata, spec, status: { phase: 'Pending' } }),
-      updateOp(storage.volumes, volume, { ...volume, spec: released }),
+      updateOp(storage.volumes, volume, withPhase({ ...volume, spec: released }, 'Released', context.nowWallMs)),
       updateOp(volumeTasks, task, { ...task, node: null, message: '', volume: settingsOf(volume) }),
       ...pods.flatMap((pod) => forceDeletion(pod, context)),
     ];

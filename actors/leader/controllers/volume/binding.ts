@@ -4,7 +4,15 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import type { Op } from '../../../../cluster/objects/commands.ts';
 import { updateOp } from '../../../../cluster/objects/objects.ts';
-import { isClaimBound, storage } from '../../../../cluster/objects/kinds/storage.ts';
+import { isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
+import { isReplicatedVolume, replicatedDataFinalizer } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import {
+  isClaimBound,
+  localDataFinalizer,
+  localVolumeOf,
+  storage,
+  volumeProtection,
+} from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
@@ -48,6 +56,13 @@ export function boundClaim(claim: PersistentVolumeClaim, volume: PersistentVolum
     spec: { ...claim.spec, volumeName: volume.metadata.name },
     status: { ...claim.status, phase: 'Bound', accessModes, ...size },
   };
+}
+
+export function withProtection(volume: PersistentVolume): PersistentVolume {
+  if (isDeleting(volume)) return volume;
+  const next = withFinalizer(volume, volumeProtection);
+  if (isReplicatedVolume(volume)) return withFinalizer(next, replicatedDataFinalizer);
+  return localVolumeOf(volume) === null ? next : withFinalizer(next, localDataFinalizer);
 }
 
 type Phase = NonNullable<NonNullable<PersistentVolume['status']>['phase']>;

@@ -31,12 +31,13 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluste
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { deletedVolumeNamed } from '../../../../cluster/state/volumes/deleted-volumes.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
 import { noteOf } from '../pod-creation.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { bindingOps } from './binding.ts';
-import { keepVolumeOp } from './kept-volumes.ts';
+import { rememberClaimOp } from './deleted/release.ts';
 import { affectsMatching, bestVolume, mayTake, unboundVolumes } from './matching.ts';
 import { provision } from './provisioning.ts';
 import { expandReplicatedClaim } from './replicated/provisioning.ts';
@@ -80,10 +81,10 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   const claim = get<PersistentVolumeClaim>(state, key as ObjectKey);
   if (claim === null) return nothing;
   if (isDeleting(claim)) {
-    if (isInUse(state, claim)) return nothing;
-    const removal = withoutFinalizer(storage.claims, claim, claimProtection);
-    const keeping = keepVolumeOp(state, claim);
-    return keeping === null || removal === null ? writeOne(removal) : { steps: [{ ops: [keeping, removal] }] };
+    // The volume is told at once, because an impatient user may remove the finalizer.
+    const removal = isInUse(state, claim) ? null : withoutFinalizer(storage.claims, claim, claimProtection);
+    const ops = [rememberClaimOp(state, claim), removal].filter((op) => op !== null);
+    return ops.length === 0 ? nothing : { steps: [{ ops }] };
   }
   if (!hasFinalizer(claim, claimProtection)) {
     return writeOne(updateOp(storage.claims, claim, withFinalizer(claim, claimProtection)));
@@ -122,6 +123,7 @@ function syncBinding(
   };
   const name = claim.spec.volumeName;
   if (volume === null) {
+    if (!wasBound && deletedVolumeNamed(state, name ?? '')?.phase === 'wanted') return nothing;
     return wasBound
       ? fail('ClaimLost', 'Bound claim has lost its PersistentVolume. Data on the volume is lost!')
       : fail('FailedBinding', `volume "${name}" not found`);

@@ -1,12 +1,13 @@
 // The life of a PersistentVolume outside its binding: Available, Released, reclaimed and deleted.
 // Data is deleted only by the node that holds it, and only once the volume is Released under the Delete policy.
+// Usually it is kept for a while even then (see deleted/).
 
 import { deletion, withoutFinalizer } from '../../../../cluster/api/verbs/deletion.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import type { Change } from '../../../../cluster/objects/commands.ts';
 import { withoutAt } from '../../../../cluster/objects/fields.ts';
-import { isDeleting, withFinalizer } from '../../../../cluster/objects/finalizers.ts';
+import { isDeleting } from '../../../../cluster/objects/finalizers.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import {
   awaitsCopyDeletion,
@@ -28,7 +29,8 @@ import type { State } from '../../../../cluster/state/state.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Note, ReconcileContext, Reconciliation } from '../controller.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
-import { withPhase } from './binding.ts';
+import { withPhase, withProtection } from './binding.ts';
+import { keepingOps } from './deleted/release.ts';
 import { provisionedByAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
 
 export const persistentVolumeController: ControllerDefinition = {
@@ -46,7 +48,10 @@ function affectedVolumes(state: State, { type, key, object }: Change): readonly 
       .filter(matches)
       .map(({ metadata }) => volumeKey(metadata.name));
   if (resource === storage.volumes) return [key];
-  if (resource === storage.claims) return keysWhere(({ spec }) => spec.claimRef?.uid === object.metadata.uid);
+  if (resource === storage.claims) {
+    const { metadata, spec } = object as PersistentVolumeClaim;
+    return keysWhere((each) => each.spec.claimRef?.uid === metadata.uid || each.metadata.name === spec.volumeName);
+  }
   if (resource !== resources.nodes || type !== 'DELETED') return [];
   return keysWhere((volume) => localVolumeOf(volume)?.node === name);
 }
@@ -57,6 +62,8 @@ const update = (volume: PersistentVolume, next: PersistentVolume, ...notes: read
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
   const volume = get<PersistentVolume>(state, key as ObjectKey);
   if (volume === null) return nothing;
+  const keeping = keepingOps(state, volume, context);
+  if (keeping.length > 0) return { steps: [{ ops: keeping }] };
   const { namespace, name = '', uid = '' } = volume.spec.claimRef ?? {};
   if (uid === '') {
     if (isDeleting(volume)) return removeFinalizers(volume);
@@ -70,13 +77,6 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
   if (!claim.spec.volumeName) return update(volume, withPhase(volume, 'Available', context.nowWallMs));
   // The claim was bound elsewhere, so it never used this volume. The reservation stays for a later claim of its name.
   return update(volume, withoutAt(volume, 'spec.claimRef.uid'));
-}
-
-function withProtection(volume: PersistentVolume): PersistentVolume {
-  if (isDeleting(volume)) return volume;
-  const next = withFinalizer(volume, volumeProtection);
-  if (isReplicatedVolume(volume)) return withFinalizer(next, replicatedDataFinalizer);
-  return localVolumeOf(volume) === null ? next : withFinalizer(next, localDataFinalizer);
 }
 
 const removeFinalizers = (volume: PersistentVolume): Reconciliation =>

@@ -8,7 +8,6 @@ import { membershipRoutes } from './cluster/membership-routes.ts';
 import { memoryRoutes } from './projects/memory.ts';
 import { pointRoutes } from './backups/points.ts';
 import type { Route } from './route.ts';
-import { keptVolumeRoutes } from './projects/kept-volume-routes.ts';
 import { siteRoutes } from './projects/site-routes.ts';
 import { volumeRoutes } from './volumes/volumes.ts';
 import { roleRoutes } from './cluster/role-routes.ts';
@@ -21,7 +20,7 @@ export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   Membership: [...membershipRoutes, ...roleRoutes],
   Chores: choreRoutes,
   Credentials: credentialRoutes,
-  'Deployments and sites': [...siteRoutes, ...keptVolumeRoutes],
+  'Deployments and sites': siteRoutes,
   Previews: previewRoutes,
   Memory: memoryRoutes,
   Volumes: volumeRoutes,

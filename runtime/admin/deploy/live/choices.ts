@@ -28,8 +28,6 @@ export interface Choices {
   readonly isProtected?: boolean | undefined;
   /** Where the project has been deployed from, oldest first. */
   readonly checkouts?: readonly CheckoutId[] | undefined;
-  /** What `down --volumes` has deleted, oldest first. It isn't written from feature level 11 on. */
-  readonly deletions?: readonly { readonly at: string; readonly claims: readonly Manifest[] }[] | undefined;
 }
 
 /** Whoever may view the project can read these, so names are hashed. */
@@ -78,7 +76,6 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   warned: b.warned ?? a.warned,
   checkouts: b.checkouts ?? a.checkouts,
   isProtected: b.isProtected ?? a.isProtected,
-  deletions: b.deletions ?? a.deletions,
 });
 
 /** What a pull of `TAG@DIGEST` settles. `localId` is that of the image with this tag in the user's Docker. */

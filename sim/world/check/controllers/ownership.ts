@@ -34,6 +34,7 @@ import { fencedPodAnnotation, fenceLeaseKey } from '../../../../cluster/objects/
 import { imageTags, storedImages } from '../../../../cluster/objects/records/images/stored-images.ts';
 import type { ImageTag, StoredImage } from '../../../../cluster/objects/records/images/stored-images.ts';
 import { overflowOf } from '../../../../cluster/state/volumes/enforced-sizes.ts';
+import { deletedVolumes } from '../../../../cluster/objects/records/volumes/deleted-volume.ts';
 
 export interface OwnershipOracle {
   /** What a command of the leader's actors did; `state` is that after it. */
@@ -97,6 +98,7 @@ export function createOwnershipOracle(
     if (resource === spareImages || resource === projectRuns) return 'the leader derives it from pods';
     if (resource === nodeMemories || resource === workloadMemories) return 'the leader measures again';
     if (resource === pointRecords) return 'its restore points have expired';
+    if (resource === deletedVolumes) return 'it has come back, or its nodes have erased it';
     if (resource === storageNodes) return 'its node reports again if it is there';
     if (resource === resources.leases) {
       const podName = before.metadata.annotations?.[fencedPodAnnotation];

@@ -28,6 +28,12 @@ export interface SimEngine extends StorageHost {
   readonly files: Map<string, CopyFile>;
   isInstalled: boolean;
   diskBytes: number;
+  /** What everything but the copies takes of the disk. */
+  otherBytes(): number;
+  /** What can be written without erasing anything. Negative if too much has been. */
+  freeBytes(): number;
+  /** The deleted data that the peer counts as free. */
+  erasableBytes: number;
   canWriteThrough: boolean;
   /** Why this engine's fronts should not write through, as with the FUSE front of release 0.6.0. */
   frontProblem: string | null;
@@ -99,7 +105,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     changed: (volume: string) => void = () => {};
 
   const freeBytes = (): number =>
-    engine.diskBytes - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    engine.diskBytes - engine.otherBytes() - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
   function perform(call: StorageCall, reply: Reply): void {
     if (call.call === 'list') return reply({ ok: true, volumes: engine.volumes() });
@@ -112,7 +118,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
       case 'capacity':
         return reply({
           ok: true,
-          freeBytes: freeBytes(),
+          freeBytes: Math.max(0, freeBytes() + engine.erasableBytes),
           flushUs: engine.flushUs,
           ...(engine.runsOldQemu && { runsOldQemu: true }),
         });
@@ -349,6 +355,9 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     isInstalled: true,
     use: { usedBytes: 2 ** 20, availableBytes: 2 ** 29, inodesUsed: 12, inodesFree: 65_524 },
     diskBytes: 2 ** 44,
+    otherBytes: () => 0,
+    freeBytes,
+    erasableBytes: 0,
     canWriteThrough: true,
     frontProblem: null,
     runsOldQemu: false,

@@ -43,6 +43,8 @@ import { recordOf, unconfirmedText, volumeHealth } from '../../../../../cluster/
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { displaceChores } from '../../../../leader/controllers/chores/machine.ts';
+import { deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
+import { erasureOf, isNamedBy } from './deleted-requests.ts';
 
 /** A request with `dryRun` gets the answer alone. */
 export interface Plan {
@@ -257,20 +259,31 @@ function lossOf({ unconfirmed }: VolumeRecord, { node, inSync, role }: Copy): st
 /** `request` should be a `PruneRequest`. The nodes delete the files as they do retired copies. */
 export function planPrune(state: State, request: unknown, birth: () => Birth): Plan | Problem {
   const names = listAt(request, 'names');
+  const deleted = deletedSummaries(state, birth().nowWallMs).filter((each) =>
+    names.some((name) => isNamedBy(each, name)),
+  );
+  const isDeleted = (name: unknown): boolean => deleted.some((each) => isNamedBy(each, name));
   const all = allLeftovers(state);
-  const isNamedBy = (file: Leftover, name: unknown): boolean => name === file.volume || name === leftoverName(file);
-  if (names.length === 0) return badRequest('"names" must list leftover files, or their volumes');
-  const unknown = names.find((name) => !all.some((file) => isNamedBy(file, name)));
+  // The other files of a deleted volume may hold what it doesn't, so they must be named one by one.
+  const isFileOf = (file: Leftover, name: unknown): boolean =>
+    name === leftoverName(file) || (name === file.volume && !isDeleted(name));
+  if (names.length === 0) return badRequest('"names" must list deleted claims, leftover files, or their volumes');
+  const unknown = names.find((name) => !isDeleted(name) && !all.some((file) => isFileOf(file, name)));
   if (unknown !== undefined)
     return problem(
       404,
       'NotFound',
-      `there is no leftover file ${JSON.stringify(unknown)}; \`shoal volume\` lists them`,
+      `there is no deleted claim or leftover file ${JSON.stringify(unknown)}; \`shoal volume\` lists them`,
     );
-  const files = all.filter((file) => names.some((name) => isNamedBy(file, name)));
+  const files = all.filter((file) => names.some((name) => isFileOf(file, name)));
   const absent = files.find(({ node }) => !isNodeReady(state, node));
   if (absent !== undefined) return conflict(`node ${absent.node} is not ready`);
   const ops: Op[] = [];
+  for (const each of deleted) {
+    const erasure = erasureOf(state, each);
+    if (isProblem(erasure)) return erasure;
+    ops.push(erasure);
+  }
   for (const volume of new Set(files.map((file) => file.volume))) {
     const record = recordOf(state, volume);
     const doomed = files.filter((file) => file.volume === volume && !file.isBeingDeleted);
@@ -279,7 +292,7 @@ export function planPrune(state: State, request: unknown, birth: () => Birth): P
     if (at(request, 'force') !== true && objection !== null) return conflict(objection);
     ops.push(writeRecord(record, withRetired(record ?? deletedRecord(volume, birth()), doomed)));
   }
-  return { ops, answer: { files } };
+  return { ops, answer: { files, deleted } };
 }
 
 function objectionToPrune(state: State, volume: string, doomed: readonly Leftover[]): string | null {

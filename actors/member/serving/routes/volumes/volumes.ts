@@ -35,7 +35,7 @@ import { allTasks, moveTargetClaim } from '../../../../../cluster/state/backups/
 import { workersIn } from '../../../../../cluster/state/nodes/workers.ts';
 import { uuid } from '../../../../core/core.ts';
 import type { Core } from '../../../../core/core.ts';
-import { administrators, whoMayList } from '../callers.ts';
+import { administrators, isAdministrator, whoMayList } from '../callers.ts';
 import { json } from '../decisions.ts';
 import type { Decision } from '../decisions.ts';
 import { allowSwitch, openClaims, planGroup } from './group-restores.ts';
@@ -46,14 +46,35 @@ import { newRepositoryTask, withQuiescing } from './task-requests.ts';
 import type { TaskPlan } from './task-requests.ts';
 import { planAcceptance, planDismissal, planLossAcceptance, planPrune, planSalvage } from './salvage-requests.ts';
 import { newTask, planJointBackup } from './volume-requests.ts';
+import { keptVolumesPath } from '../../../../../cluster/objects/kinds/kept-volumes.ts';
+import { deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
+import { keptVolumesIn, planReservation } from './deleted-requests.ts';
 
 export const volumeRoutes: readonly Route[] = [
   {
     method: 'GET',
     path: volumesPath,
     callers: whoMayList('persistentvolumes', 'persistentvolumeclaims'),
-    summary: 'Lists the volumes, their tasks and their leftover files.',
-    handle: deciding((state, { hooks }) => ({ response: json(listVolumes(state, hooks.members())) })),
+    summary: 'Lists the volumes, their tasks, their leftover files and the deleted volumes.',
+    handle: deciding((state, { core, hooks }) => ({
+      response: json(listVolumes(state, hooks.members(), core.ports.clock.wallMs())),
+    })),
+  },
+  {
+    method: 'GET',
+    path: `${keptVolumesPath}/{namespace}`,
+    callers: whoMayList('persistentvolumeclaims'),
+    summary: "Lists the volumes that are kept of a namespace's deleted claims, and says which others would be.",
+    handle: deciding((state, { core, params, request }) => ({
+      response: json(keptVolumesIn(state, params.namespace, core.ports.clock.wallMs(), isAdministrator(request.user))),
+    })),
+  },
+  {
+    method: 'POST',
+    path: `${volumesPath}/reserve`,
+    callers: administrators,
+    summary: 'Lets the claim `name` in `namespace` have the deleted `volume`, by naming it in `volumeName`.',
+    handle: deciding((_, { core, body }) => carryOut(core, planReservation, body)),
   },
   {
     method: 'POST',
@@ -112,7 +133,7 @@ export const volumeRoutes: readonly Route[] = [
     method: 'POST',
     path: `${volumesPath}/prune`,
     callers: administrators,
-    summary: 'Deletes the leftover files in `names`.',
+    summary: 'Erases the deleted volumes and the leftover files in `names`.',
     handle: deciding((_, { core, body }) => carryOut(core, planPrune, body)),
   },
   {
@@ -146,7 +167,7 @@ export const volumeRoutes: readonly Route[] = [
   },
 ];
 
-function listVolumes(state: State, members: readonly LogMember[]): VolumeList {
+function listVolumes(state: State, members: readonly LogMember[], nowWallMs: number): VolumeList {
   const [voter, otherVoter] = members.filter((member) => member.voter);
   const soleVoter = voter !== undefined && otherVoter === undefined ? voter.name : null;
   // A worker can't recover the cluster, so its copy would not outlast a sole voter.
@@ -156,6 +177,7 @@ function listVolumes(state: State, members: readonly LogMember[]): VolumeList {
     volumes: volumeSummaries(state),
     tasks: allTasks(state).map((task) => summaryOf(task)),
     leftovers: allLeftovers(state),
+    deleted: deletedSummaries(state, nowWallMs),
     nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem }) => ({ name, problem })),
     ...(isPair && { pair: { soleVoter } }),
     canSplit: true,

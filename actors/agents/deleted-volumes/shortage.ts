@@ -1,0 +1,51 @@
+// Decides when a disk needs the room that deleted data takes.
+
+import { deletedVolumeLimits } from '../../../cluster/limits/deleted-volumes.ts';
+import { sharingLimits } from '../../../cluster/limits/sharing.ts';
+import type { Amounts, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
+import type { Room } from '../../../cluster/ports/room.ts';
+
+export const noAmounts: Amounts = { bytes: 0, inodes: 0 };
+const units: readonly SpaceUnit[] = ['bytes', 'inodes'];
+
+/** The unit of which too little is left once `more` is free too. Erasing takes time, so a falling disk is short sooner. */
+export function shortUnit(room: Room, more: Amounts, fallPerMs: Amounts = noAmounts): SpaceUnit | undefined {
+  const { thresholdsMin, thresholdsMax, horizonMs, thresholdMin, thresholdShareMin } = deletedVolumeLimits;
+  return units.find((unit) => {
+    const least = Math.min(thresholdMin[unit], room.capacity[unit] * thresholdShareMin);
+    const threshold = Math.max(room.threshold[unit], least);
+    const early = Math.min(thresholdsMax * threshold, fallPerMs[unit] * horizonMs);
+    return room.capacity[unit] > 0 && room.free[unit] + more[unit] < Math.max(thresholdsMin * threshold, early);
+  });
+}
+
+export interface Reading {
+  readonly atMs: number;
+  readonly room: Room;
+  /** Zero unless the disk has fallen twice in a row. A single step, such as a new copy, says nothing of the next. */
+  readonly fallPerMs: Amounts;
+  readonly lastStepPerMs: Amounts;
+}
+
+export function nextReading(last: Reading | null, room: Room, atMs: number): Reading {
+  if (last === null) return { atMs, room, fallPerMs: noAmounts, lastStepPerMs: noAmounts };
+  const byUnit = (amountOf: (unit: SpaceUnit) => number): Amounts => ({
+    bytes: amountOf('bytes'),
+    inodes: amountOf('inodes'),
+  });
+  const step = byUnit((unit) => Math.max(0, last.room.free[unit] - room.free[unit]) / Math.max(1, atMs - last.atMs));
+  return {
+    atMs,
+    room,
+    lastStepPerMs: step,
+    fallPerMs: byUnit((unit) => Math.min(step[unit], last.lastStepPerMs[unit])),
+  };
+}
+
+/** The time until the next reading: half of what the fastest writer would need to fill the disk. */
+export function readingPauseMs({ free, capacity }: Room): number {
+  const limited = units.filter((unit) => capacity[unit] > 0);
+  const seconds = Math.min(...limited.map((unit) => free[unit] / sharingLimits.fastestPerSecond[unit]));
+  const { readIntervalMsMin, readIntervalMsMax } = deletedVolumeLimits;
+  return Math.min(readIntervalMsMax, Math.max(readIntervalMsMin, Math.floor(seconds * 500)));
+}

@@ -1,0 +1,30 @@
+// Limits of the data that nodes keep after its claims are deleted.
+
+export const deletedVolumeLimits = {
+  /** How long it is kept, if its room isn't needed. */
+  hours: 7 * 24,
+  /** How long a leader of release 0.11.0 keeps it. */
+  hoursBeforeUpgrade: 24,
+  /** No quota counts deleted volumes, and each has a record in the state. A further one replaces the oldest. */
+  perNamespaceMax: 100,
+  perClusterMax: 1_000,
+  /** The most of a claim's labels and annotations that is remembered, in characters of JSON. */
+  metadataCharsMax: 32_768,
+
+  /** Data is erased when less than this multiple of the eviction threshold is free. */
+  thresholdsMin: 2,
+  /** It goes sooner, up to this multiple, if the disk would be full within `horizonMs` at its latest rate. */
+  thresholdsMax: 4,
+  horizonMs: 4_000,
+  /** The threshold that applies if evictions begin lower or are off: this share of the disk, up to these amounts. */
+  thresholdShareMin: 0.025,
+  thresholdMin: { bytes: 128 * 2 ** 20, inodes: 2_500 },
+
+  /** A disk that holds such data is read about as often as the fastest writer could fill it, within these bounds. */
+  readIntervalMsMin: 100,
+  readIntervalMsMax: 5_000,
+  /** Any other is read only to tell whether it would have room. */
+  idleIntervalMs: 30_000,
+  /** The wait after a failure to measure, erase or report. Data that can't be erased doesn't count as free meanwhile. */
+  retryMs: 10_000,
+} as const;
