@@ -9,9 +9,11 @@
 // A command with a short timeout can be given less time to end, in `endsWithinMs`.
 // A step may be an `event` instead, which events.ts describes. A quarter of the weeks have large data: see draw-large.ts.
 // A quarter of the others are a team's: see draw-team.ts.
+// Before all of these, a sixth are set apart for deleting data on small disks: see deletions/draw.ts.
 
 import { createRandom, hash32 } from '../../cluster/random.ts';
 import { repository } from './cluster.ts';
+import { drawDeletionWeek } from './deletions/draw.ts';
 import { episodesFor } from './draw-chores.ts';
 import { drawLargeWeek } from './draw-large.ts';
 import { project } from './shop.ts';
@@ -22,6 +24,7 @@ export function drawWeek(seed) {
   const pick = (items) => items[random.below(items.length)];
   const weighted = (weights) => pick(Object.entries(weights).flatMap(([key, weight]) => Array(weight).fill(key)));
   const dice = { random, pick, weighted };
+  if (hash32(seed, 0x646c) % 6 === 3) return drawDeletionWeek(seed, dice);
   if (hash32(seed, 0x6c67) % 4 === 0) return drawLargeWeek(seed, dice);
   if (hash32(seed, 0x746d) % 4 === 1) return drawTeamWeek(seed, dice);
   // Each week leaves some things out, because a frequent fault would otherwise hide the rare ones.

@@ -11,6 +11,7 @@ npm run search -- week --seeds 7 --story  print every command and its output
 npm run search -- week --replay FILE      run a saved week, or a named one by its title, and print its story
 npm run search -- week --each-mutant      run each mutant on its named week; all of them must fail
   --team          skip the seeds that don't draw a team's week
+  --deletions     skip the seeds that don't draw a week of deletions on small disks
   --shrink DIR    shrink each failing week, and save it there
   --mutant NAME   plant a bug first: ${Object.keys(mutants).join(', ')}`;
 
@@ -21,6 +22,7 @@ const { values: flags } = parseArgs({
     replay: { type: 'string', multiple: true, default: [] },
     'each-mutant': { type: 'boolean' },
     team: { type: 'boolean' },
+    deletions: { type: 'boolean' },
     shrink: { type: 'string' },
     mutant: { type: 'string', multiple: true, default: [] },
   },
@@ -51,7 +53,8 @@ function* weeks() {
   for (const name of flags.replay) yield namedWeeks[name] ?? JSON.parse(readFileSync(name, 'utf8'));
   for (let seed = Number(first); seed <= Number(last); seed++) {
     const week = drawWeek(seed);
-    if (flags.team !== true || week.team !== undefined) yield week;
+    if ((flags.team && !week.team) || (flags.deletions && !week.diskGiB)) continue;
+    yield week;
   }
 }
 

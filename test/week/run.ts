@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createApplication } from './application.ts';
 import { createCluster } from './cluster.ts';
+import { createDeletionWeek } from './deletions/play.ts';
 import { slowCopiesDown } from './large-data.ts';
 import { createOwner } from './owner.ts';
 import { writeReleases } from './ssh.ts';
@@ -20,8 +21,10 @@ export async function runWeek(week, onLine = () => {}) {
   const edits = week.steps.flatMap((step) => [step, ...(step.faults ?? [])]);
   const application = createApplication([week.first, ...edits.flatMap(({ release }) => release ?? [])]);
   const team = week.team && createTeamJudge(week.team, application);
-  const cluster = createCluster({ ...week, ...(team && { founding: [tokenKeys] }) }, (team ?? application).hostOf);
-  application.runOn(cluster);
+  const deletions = week.diskGiB && createDeletionWeek(week);
+  const { hostOf } = deletions ?? team ?? application;
+  const cluster = createCluster({ ...week, ...(team && { founding: [tokenKeys] }) }, hostOf);
+  if (!deletions) application.runOn(cluster);
   slowCopiesDown(cluster, application, week);
   const dir = mkdtempSync(join(tmpdir(), 'shoal-week-'));
   writeFileSync(join(dir, 'key'), 'a key for the backups of a simulated week\n');
@@ -31,11 +34,16 @@ export async function runWeek(week, onLine = () => {}) {
     story.push(`${(cluster.world.heap.nowMs() / 1000).toFixed(1).padStart(6)} ${text.replaceAll(dir, '~')}`);
     onLine(story.at(-1));
   }
-  const terminal = createTerminal(cluster, { seed: week.seed, dir, look: application.look, log });
+  const terminal = createTerminal(cluster, {
+    seed: week.seed,
+    dir,
+    look: deletions ? () => {} : application.look,
+    log,
+  });
   const owner = createOwner(cluster, terminal, application, { log, team, dir });
   let violation = null;
   try {
-    await cluster.loop.drive(owner.live(week), terminal.pace);
+    await cluster.loop.drive(deletions?.play(cluster, terminal, log) ?? owner.live(week), terminal.pace);
   } catch (error) {
     const reported = cluster.world.violation();
     if (reported !== null) violation = { check: `cluster/${reported.oracle}`, message: reported.message };
