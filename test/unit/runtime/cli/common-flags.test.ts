@@ -1,9 +1,11 @@
 // The commands agree on how they choose a cluster, name it, and print JSON.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
@@ -12,6 +14,7 @@ import { beforeAll } from '../../../before-all.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-flags-'));
 const kubeconfig = join(folder, 'config');
+const script = join(import.meta.dirname, '../../../../runtime/cli/shoal.ts');
 const shoal = (words) => shoalCommand(...words.split(' '), '--kubeconfig', kubeconfig);
 
 /** Each cluster serves one domain, which is named after it, and accepts every write. */
@@ -59,6 +62,19 @@ test('an unknown cluster is refused with the names that exist, and `table` means
 test('a command that changes a cluster names it once', async () => {
   const { stdout, stderr } = await shoal('token delete abcdef');
   assert.equal([stdout, stderr], ['token abcdef revoked\n', `Cluster: staging (${kubeconfig})\n`]);
+});
+
+test('only a reader turns from a stopped development cluster to the servers', async () => {
+  for (const path of ['.kube', '.shoal/peer-1']) mkdirSync(join(folder, path), { recursive: true });
+  for (const path of ['.kube/config', '.shoal/kubeconfig']) copyFileSync(kubeconfig, join(folder, path));
+  const options = { cwd: folder, env: { ...process.env, HOME: folder, KUBECONFIG: '' } };
+  const typed = (line) =>
+    promisify(execFile)(process.execPath, [script, ...line.split(' ')], options).catch((error) => error);
+  const lines = ['token delete abcdef', 'compose -p shop down -v', 'compose -p shop exec db true', 'compose -p shop data export'];
+  for (const { stderr } of await Promise.all(lines.map(typed)))
+    assert.match(stderr, 'nothing was changed, because the cluster in .shoal is not running');
+  assert.match((await typed('ingress domains')).stderr, /^Using .*, because the cluster in .shoal is not running/);
+  assert.match((await typed('token delete abcdef --cluster shoal')).stderr, /^Cluster: shoal /);
 });
 
 test('a chore keeps its default cluster, and warns that other commands choose another', async () => {
