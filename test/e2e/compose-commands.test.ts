@@ -326,7 +326,7 @@ withCompose('colleagues build, deploy and push images, each in one namespace', a
       name,
       '-n',
       name,
-      '-o',
+      '--out',
       kubeconfig,
       '--kubeconfig',
       host.kubeconfig,

@@ -70,7 +70,12 @@ test('only a reader turns from a stopped development cluster to the servers', as
   const options = { cwd: folder, env: { ...process.env, HOME: folder, KUBECONFIG: '' } };
   const typed = (line) =>
     promisify(execFile)(process.execPath, [script, ...line.split(' ')], options).catch((error) => error);
-  const lines = ['token delete abcdef', 'compose -p shop down -v', 'compose -p shop exec db true', 'compose -p shop data export'];
+  const lines = [
+    'token delete abcdef',
+    'compose -p shop down -v',
+    'compose -p shop exec db true',
+    'compose -p shop data export',
+  ];
   for (const { stderr } of await Promise.all(lines.map(typed)))
     assert.match(stderr, 'nothing was changed, because the cluster in .shoal is not running');
   assert.match((await typed('ingress domains')).stderr, /^Using .*, because the cluster in .shoal is not running/);
