@@ -161,8 +161,16 @@ test('under a record from an older backup, only the copy with the latest mark is
   assert.is(inSync(review(next)), 'b');
 });
 
+/** It needs no new epoch to catch up with this release. */
+const currentRecord = () => ({
+  ...recordWith(member('a'), member('b'), member('c')),
+  openedEpoch: 3,
+  repairsBlocks: true,
+  tables: 't',
+});
+
 test('a comparison starts at a new checkpoint and reports each copy', () => {
-  const asked = review(withComparison(recordWith(member('a'), member('b'), member('c')), 'q'));
+  const asked = review(withComparison(currentRecord(), 'q'));
   assert.equal([asked.phase, asked.mark], ['checkpointing', 6]);
   const reporting = (record, change) => ({
     ...record,
@@ -181,7 +189,7 @@ test('a comparison starts at a new checkpoint and reports each copy', () => {
 });
 
 test('a scrub starts when it is due, unless another one reads from the same node', () => {
-  const record = { ...recordWith(member('a'), member('b'), member('c')), openedEpoch: 3, scrubAtMs: 1_000 };
+  const record = { ...currentRecord(), scrubAtMs: 1_000 };
   const reviewAt = (wallMs, busy) => review(record, { wallMs, isScrubbing: (node) => node === busy });
   assert.is(reviewAt(999).comparison, null, 'it is not due yet');
   assert.is(reviewAt(1_000, 'b').comparison, null, 'b is busy');
