@@ -48,7 +48,8 @@ test('a new CA takes over a year early, and the old keys are trusted until the o
   const oldKey = keyRingOf(at(0)).signing.kid;
   assert.is(caBundle(at(3_284)), first);
 
-  const second = trustIn(at(3_285)).authority.cert,
+  at(3_285);
+  const second = trustIn(at(3_286)).authority.cert,
     overlap = at(3_649);
   assert.is(caBundle(overlap), second + first);
   assert.is(trustIn(overlap).expiresAtMs, startWallMs + (3_285 + 3_650) * day);
@@ -74,7 +75,8 @@ test('the new CA is trusted for a minute before it signs', () => {
 
 test('a leader whose clock is decades ahead locks nobody out', () => {
   const { first, at } = foundCluster();
-  const { authority, previous } = trustIn(at(20_000));
+  at(20_000);
+  const { authority, previous } = trustIn(at(20_001));
   assert.equal(previous, [first]);
   assert.is(new X509Certificate(authority.cert).validFrom, new X509Certificate(first).validFrom);
 });

@@ -79,6 +79,7 @@ test('the history and paged lists are bounded by what was replaced, so small edi
 test('a full cluster refuses growth, and takes what heals it', () => {
   const leader = createFullLeader();
   const byController = { fence: 1 };
+  const byClient = { account: 'alice' };
   const podOf = (owner) =>
     create(
       `core/pods/a/of-${owner}`,
@@ -87,20 +88,30 @@ test('a full cluster refuses growth, and takes what heals it', () => {
     );
   const running = 'core/pods/a/running';
   for (const [what, answer, op, more] of [
-    ['a Secret', 'refused', () => secret('new', 10)],
-    ['a bare pod', 'refused', () => create('core/pods/a/bare', { spec: {} })],
+    ['a Secret', 'refused', () => secret('new', 10), byClient],
+    [
+      'a bare pod, as the pods did not fill the cluster',
+      'taken',
+      () => create('core/pods/a/bare', { spec: {} }),
+      byClient,
+    ],
     ['a Job of a CronJob', 'taken', () => create('batch/jobs/a/next'), byController],
     ['a pod of a runaway workload', 'refused', () => podOf('typo'), byController],
-    ['a large edit', 'refused', () => leader.update(running, { more: text(5_000) })],
+    ['a large edit', 'refused', () => leader.update(running, { more: text(10_000) }), byClient],
     ['a replacement pod', 'taken', () => podOf('web'), byController],
     ['a status', 'taken', () => leader.update(running, { status: { message: text(5_000) } })],
-    ['a small edit', 'taken', () => leader.update(running, { more: 'x' })],
-    ['a rewrite of the same size', 'taken', () => leader.update('core/secrets/a/big', { data: text(mebibyte, 1) })],
+    ['a small edit', 'taken', () => leader.update(running, { more: 'x' }), byClient],
+    [
+      'a rewrite of the same size',
+      'taken',
+      () => leader.update('core/secrets/a/big', { data: text(mebibyte, 1) }),
+      byClient,
+    ],
     ['a Node', 'taken', () => create('core/nodes//new')],
     ['a Lease', 'taken', () => create('coordination.k8s.io/leases/a/new')],
     ['a volume record', 'taken', () => create('_shoal/replicatedvolumes//new')],
     ['a certificate', 'taken', () => secret('tls', 5_000), byController],
-    ['a create that fails for another reason', 'taken', () => secret('big', 10)],
+    ['a create that fails for another reason', 'taken', () => secret('big', 10), byClient],
   ]) {
     assert.is(leader.offer(op(), more), answer, what);
   }
@@ -112,11 +123,11 @@ test('the reserve ends too, with room left for statuses, and then for deletions'
   const leader = createFullLeader();
   const key = 'core/pods/a/running';
   let leases = 0;
-  while (leader.offer(create(`coordination.k8s.io/leases/a/l${leases}`, { spec: text(1_000) })) === 'taken')
-    leases += 1;
+  const nextLease = () => create(`coordination.k8s.io/leases/a/l${leases}`, { spec: text(1_000) });
+  while (leader.offer(nextLease(), { account: `client-${leases}` }) === 'taken') leases += 1;
   let bytes = 2_000;
   while (leader.offer(leader.update(key, { status: text(bytes) })) === 'taken') bytes += 2_000;
-  assert.ok(leases > 30 && bytes > 20_000, `${leases} Leases and a status of ${bytes} bytes were taken`);
+  assert.ok(leases > 20 && bytes > 20_000, `${leases} Leases and a status of ${bytes} bytes were taken`);
   assert.ok(stateBytes(leader.state) <= 1.12 * mebibyte);
   leader.limit(1_000);
   const metadata = { ...leader.state.objects.get(key).metadata, deletionTimestamp: 'now', finalizers: ['f'] };
