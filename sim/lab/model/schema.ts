@@ -4,7 +4,6 @@ import { z } from 'zod';
 import { builtInPolicies } from '../../../actors/leader/scheduler/policies.ts';
 import { limits } from '../../../cluster/limits.ts';
 import { defaultTimings } from '../../../cluster/state/nodes/timings.ts';
-import type { Timings } from '../../../cluster/state/nodes/timings.ts';
 import { schedulerSchemaFor } from '../../world/policy/load.ts';
 import type { SchedulerSpec } from '../../world/policy/load.ts';
 import { faultRule } from '../../scenario/file/faults.ts';
@@ -18,7 +17,8 @@ import {
   positiveDuration,
   quantity,
   share,
-  timings,
+  givenTimings,
+  timingsOn,
 } from '../../scenario/file/values.ts';
 import {
   amounts,
@@ -214,7 +214,9 @@ const failures = z.strictObject({
           ages: z
             .enum(['new', 'random'])
             .optional()
-            .describe('With random, failures come at their long-run rate from the start.'),
+            .describe(
+              'With random, failures come at their long-run rate from the start. That is the default, unless the uptime is fixed.',
+            ),
           action: z.enum(labActions).default('kill'),
           factor: z
             .number(notFactor)
@@ -258,8 +260,8 @@ const failures = z.strictObject({
 
 const schedulers = [...builtInPolicies.keys(), 'fgd'];
 
-const isModelled = ({ restartGraceSeconds }: Timings): boolean =>
-  restartGraceSeconds === defaultTimings.restartGraceSeconds;
+const isModelled = (given: z.output<typeof givenTimings>): boolean =>
+  timingsOn('shoal', given).restartGraceSeconds === defaultTimings.restartGraceSeconds;
 
 const size = z.union([z.literal('learned'), share], 'expected learned, or a share of the request such as 50%');
 
@@ -273,7 +275,7 @@ const sizing = z.strictObject({
 const policyFields = z.strictObject({
   platform: z.enum(['shoal', 'kubernetes']).default('shoal').describe('Whose rules spread, preempt and evict.'),
   scheduler: schedulerSchemaFor(schedulers).default('default'),
-  timings: timings.refine(isModelled, 'the lab does not model restartGrace; remove it').optional(),
+  timings: givenTimings.refine(isModelled, 'the lab does not model restartGrace; remove it').optional(),
   requests: sizing.optional().describe("Replace the pods' requests."),
   spread: domain.optional().describe('Prefer to spread each service over nodes, zones, or any node label.'),
   priorities: z.boolean().default(true).describe('With false, all pods have the same priority.'),
@@ -292,7 +294,7 @@ const policyFields = z.strictObject({
 const policySettings = policyFields.transform((given) => ({
   ...given,
   scheduler: given.platform === 'kubernetes' ? withKubernetesRules(given.scheduler) : given.scheduler,
-  timings: given.timings ?? timings.parse(given.platform),
+  timings: timingsOn(given.platform, given.timings),
 }));
 
 function withKubernetesRules(scheduler: SchedulerSpec): SchedulerSpec {
@@ -411,8 +413,10 @@ export const experimentSchema = z.strictObject({
   failures: named(failures).prefault({ none: {} }),
   policies: named(policy),
   seeds: seeds.prefault(10),
-  duration: positiveDuration.prefault('1d'),
-  stopWhenDone: z.boolean().optional().describe('End each run with its last task. The duration is then only a limit.'),
+  duration: positiveDuration
+    .prefault('1d')
+    .describe('The measured time. Tasks that arrive in it are followed to their end.'),
+  stopWhenDone: z.boolean().optional().describe('End the measured time with the last task, if that is sooner.'),
   startup: duration.prefault('5s').describe('From binding a pod, or its node coming back, until it is ready.'),
   detection: duration.prefault('5s').describe('How long gossip takes to declare a silent node dead.'),
   images: z

@@ -47,7 +47,7 @@ import type { Platform } from '../../../sdk/rehearsal.ts';
 import { adapt } from './surroundings/adapt.ts';
 import { Caveats } from './surroundings/caveats.ts';
 import { placementsOf } from './surroundings/dump.ts';
-import { kubernetesTimings } from './values.ts';
+import { timingsOn } from './values.ts';
 import { missingSeparators, unreadSubfolders } from './unread.ts';
 import { workloadSchema } from './workload-schema.ts';
 import { allCallsOf, loadWorkload } from './workload.ts';
@@ -321,8 +321,9 @@ async function buildOnNodes(
   ];
   if (mistake !== undefined) throw new BadInput(`${locate(mistake[0])}: ${mistake[1]}`);
   const { name = 'scenario', seed, images, scheduler, faults, expect, exec, platform, untilSettled } = file;
-  const { standIns = platform === 'kubernetes', timings = platform === 'kubernetes' ? kubernetesTimings : undefined } =
-    file;
+  const { standIns = platform === 'kubernetes' } = file;
+  const hasTimings = platform === 'kubernetes' || file.timings !== undefined;
+  const timings = hasTimings ? timingsOn(platform ?? 'shoal', file.timings) : undefined;
   const given = collectManifests(file.manifests, baseDir, (path) => locate(['manifests', ...path]));
   const project = await projectFor(nodes.length);
   const manifests = [...(project?.manifests ?? []), ...given];

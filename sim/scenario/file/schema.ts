@@ -25,7 +25,7 @@ import {
   positiveDuration,
   quantity,
   share,
-  timings,
+  givenTimings,
 } from './values.ts';
 import { workloadSchema } from './workload-schema.ts';
 import { outcomeSettings } from '../../programs/protocol/outcomes.ts';
@@ -277,7 +277,7 @@ export const scenarioSchema = z
       .describe(
         'With docker, a restarted container of an image keeps its files, and bind mounts have the real ones. That is the default only with "testTemplate".',
       ),
-    timings: timings.optional(),
+    timings: givenTimings.optional(),
     scheduler: schedulerSchema.optional(),
     controllers: z.array(controllerOrProgram).default([]),
     exec: z

@@ -8,7 +8,7 @@ import {
   networkOwnerAnnotation,
 } from '../../../cluster/objects/records/projects/test-template.ts';
 import { nameError } from '../../../cluster/objects/values/names.ts';
-import { defaultTimings, timingSecondsMax } from '../../../cluster/state/nodes/timings.ts';
+import { timingSecondsMax } from '../../../cluster/state/nodes/timings.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
 import type { ComposeProject } from './compose.ts';
 import type { Manifest } from './manifests.ts';
@@ -69,7 +69,7 @@ export function layOutTemplate(project: ComposeProject): TemplateLayout {
     cluster: {
       nodes: [controlNode, ...names].map((name) => nodeGroup.parse({ name, ...nodeSize })),
       workers: names.length,
-      timings: { ...defaultTimings, nodeGraceSeconds: timingSecondsMax, isRepairOff: true },
+      timings: { nodeGrace: timingSecondsMax, rebalanceInterval: 0 },
     },
   };
 }

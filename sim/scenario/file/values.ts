@@ -84,28 +84,33 @@ const wholeSeconds = duration
 /** The defaults of --node-monitor-grace-period and --default-unreachable-toleration-seconds. */
 export const kubernetesTimings: Timings = { ...defaultTimings, nodeGraceSeconds: 50, tolerationSeconds: 300 };
 
-export const timings = z
-  .union(
-    [
-      z.enum(['shoal', 'kubernetes']),
-      z.strictObject({
-        nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
-        toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
-        restartGrace: wholeSeconds.optional().describe('How long they stay after a clean stop or a cold start.'),
-        evictionInterval: wholeSeconds.optional().describe('Time between batches of evicted nodes; 0s for no limit.'),
-        rebalanceInterval: wholeSeconds.optional().describe('Time between rounds of rebalancing; 0s turns it off.'),
-      }),
-    ],
-    'expected shoal, kubernetes, or a mapping with nodeGrace and toleration',
-  )
-  .transform((given): Timings => {
-    if (typeof given === 'string') return given === 'shoal' ? defaultTimings : kubernetesTimings;
-    return {
-      nodeGraceSeconds: given.nodeGrace ?? defaultTimings.nodeGraceSeconds,
-      tolerationSeconds: given.toleration ?? defaultTimings.tolerationSeconds,
-      restartGraceSeconds: given.restartGrace ?? defaultTimings.restartGraceSeconds,
-      evictionIntervalSeconds: given.evictionInterval ?? defaultTimings.evictionIntervalSeconds,
-      rebalanceIntervalSeconds: given.rebalanceInterval ?? defaultTimings.rebalanceIntervalSeconds,
-      ...(given.rebalanceInterval === 0 && { isRepairOff: true }),
-    };
-  });
+/** As written. `timingsOn` fills in the rest. */
+export const givenTimings = z.union(
+  [
+    z.enum(['shoal', 'kubernetes']),
+    z.strictObject({
+      nodeGrace: wholeSeconds.optional().describe('How long a node must be silent before it is NotReady.'),
+      toleration: wholeSeconds.optional().describe('How long replicas stay on a NotReady node by default.'),
+      restartGrace: wholeSeconds.optional().describe('How long they stay after a clean stop or a cold start.'),
+      evictionInterval: wholeSeconds.optional().describe('Time between batches of evicted nodes; 0s for no limit.'),
+      rebalanceInterval: wholeSeconds.optional().describe('Time between rounds of rebalancing; 0s turns it off.'),
+    }),
+  ],
+  'expected shoal, kubernetes, or a mapping with nodeGrace and toleration',
+);
+
+/** What a mapping omits has the platform's value. */
+export function timingsOn(platform: 'shoal' | 'kubernetes', given: z.output<typeof givenTimings> = {}): Timings {
+  if (typeof given === 'string') return timingsOn(given);
+  const usual = platform === 'shoal' ? defaultTimings : kubernetesTimings;
+  return {
+    nodeGraceSeconds: given.nodeGrace ?? usual.nodeGraceSeconds,
+    tolerationSeconds: given.toleration ?? usual.tolerationSeconds,
+    restartGraceSeconds: given.restartGrace ?? usual.restartGraceSeconds,
+    evictionIntervalSeconds: given.evictionInterval ?? usual.evictionIntervalSeconds,
+    rebalanceIntervalSeconds: given.rebalanceInterval ?? usual.rebalanceIntervalSeconds,
+    ...(given.rebalanceInterval === 0 && { isRepairOff: true }),
+  };
+}
+
+export const timings = givenTimings.transform((given) => timingsOn('shoal', given));
