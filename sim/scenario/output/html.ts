@@ -15,7 +15,7 @@ function render(content: Content): string {
 }
 
 export function htmlTable([header = [], ...rows]: readonly (readonly Content[])[]): Markup {
-  return html`<div class="scroll"><table>
+  return html`<div class="scroll" tabindex="0"><table>
     <thead><tr>${header.map((cell) => html`<th scope="col">${cell}</th>`)}</tr></thead>
     <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody>
   </table></div>`;
@@ -47,6 +47,11 @@ export const pageRules: Markup = {
   .output .warn td, .output .bad td { font-weight: bold; }
   .properties td { white-space: nowrap; }
   .properties td:nth-last-child(-n + 2) { white-space: normal; overflow-wrap: anywhere; min-width: 10rem; }
+  @media (max-width: 640px) {
+    .properties tr { display: flex; flex-wrap: wrap; padding: .3rem 0; border-bottom: 1px solid var(--rule); }
+    .properties tr :is(th, td):nth-child(n) { min-width: 0; padding: 0 .6rem 0 0; border: 0; }
+    .properties tr > :last-child { order: -1; flex-basis: 100%; }
+  }
   .scroll { overflow-x: auto; }
   .ready { color: var(--ready); } .good { color: var(--good); } .bad { color: var(--bad); }
   .warn { color: var(--warn); } .muted { color: var(--muted); }
