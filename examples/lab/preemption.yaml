@@ -16,7 +16,7 @@ clusters:
       - {count: 32, resources: {nvidia.com/gpu: 8}}
 
 workloads:
-  # Jobs arrive for 20 days, so that the queue can empty before the run ends.
+  # Jobs arrive for about 20 days.
   mix:
     checkpoint: {every: 15m, takes: 10s, restore: 1m}
     requeue: true

@@ -17,12 +17,13 @@ clusters:
       - {count: 400, cpu: 96, memory: 1Ti, resources: {nvidia.com/gpu: 8}}
 
 workloads:
-  # One large job runs throughout, and a backlog of smaller ones fills the other nodes.
+  # One large job runs throughout, and a backlog of smaller ones fills the other nodes. With a count, a stream starts
+  # on an empty cluster, so the large job is placed first.
   full:
     checkpoint: {every: 1h, takes: 1m, restore: 3m}
     tasks:
-      - {name: large, count: 1, gang: 256, work: 1000d, gpu: 8, toleration: 0s}
-      - &small {name: small, every: 7h, gang: 8, work: {exponential: 6d}, gpu: 8, toleration: 0s}
+      - {name: large, count: 1, gang: 256, work: 10000d, gpu: 8, toleration: 0s}
+      - &small {name: small, count: 1000, every: 7h, gang: 8, work: {exponential: 6d}, gpu: 8, toleration: 0s}
       - {<<: *small, every: 1s, count: 30}
 
 failures:

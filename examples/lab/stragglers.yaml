@@ -17,7 +17,7 @@ clusters:
 workloads:
   job:
     tasks:
-      - {count: 1, gang: 16, gpu: 8, work: 100d, checkpoint: {every: 20m, takes: 20s, restore: 3m}}
+      - {count: 1, gang: 16, gpu: 8, work: 1000d, checkpoint: {every: 20m, takes: 20s, restore: 3m}}
 
 failures:
   # Some node of the job drops to half its speed about twice a day.

@@ -19,6 +19,7 @@ import type { Run } from '../lab/results/compare.ts';
 import { writeDetails } from '../lab/results/details.ts';
 import { refuseForeignTables, setAsideEarlier } from '../lab/results/earlier.ts';
 import { studyPage } from '../lab/report/page.ts';
+import { codeOfRuns, forgetOutdated, noteCode } from '../lab/reuse.ts';
 import { forgetResult, parseResult, savedResult, saveResult } from '../lab/results/store.ts';
 import { compareRankings, fullRun } from '../lab/verify/verify.ts';
 import { plural, printable } from '../scenario/output/table.ts';
@@ -90,6 +91,8 @@ function chooseSeeds(all: readonly number[], wanted: Seeds): number[] {
 async function executeMissing(experiment: Study, runs: readonly Run[], flags: Flags): Promise<void> {
   const dir = outOf(experiment, flags);
   if (flags.fresh === true) for (const each of runs) forgetResult(dir, each);
+  const code = codeOfRuns(experiment, runs);
+  forgetOutdated(dir, runs, code);
   const missing = runs.filter((each) => savedResult(dir, each) === null),
     reused = runs.length - missing.length;
   if (reused > 0) console.error(`Reusing ${plural(reused, 'finished run')} from ${dir}`);
@@ -118,6 +121,7 @@ async function executeMissing(experiment: Study, runs: readonly Run[], flags: Fl
     clearInterval(reminder);
     progress.end();
   });
+  noteCode(dir, code, 'finished');
 }
 
 export function job(file: string, flags: Flags & JobOptions): void {
@@ -139,6 +143,9 @@ export async function collect(file: string, flags: Flags): Promise<void> {
     dir = outOf(experiment, flags);
   const runs = new Map(experiment.runs.map((each) => [each.id, each]));
   console.log(describeInputs(experiment));
+  // The runs that no shard delivers may be finished here, as after an interruption.
+  const code = codeOfRuns(experiment, experiment.runs);
+  forgetOutdated(dir, experiment.runs, code);
   let foreign = 0;
   for await (const line of createInterface({ input: process.stdin })) {
     const result = parseResult(line);
@@ -148,6 +155,7 @@ export async function collect(file: string, flags: Flags): Promise<void> {
   }
   if (foreign > 0) console.error(`Skipped ${plural(foreign, 'result')} from other inputs or another version of Shoal`);
   report(experiment, dir, flags.page);
+  noteCode(dir, code, 'finished');
 }
 
 export function schema(): void {

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { plural, printable } from '../scenario/output/table.ts';
 import { syntheticDomainsNote } from './experiment/failures.ts';
 import type { Study } from './experiment/study.ts';
-import type { Workload } from './experiment/workload.ts';
 import type { MetricName } from './model/metrics.ts';
 import { version } from './model/version.ts';
 import type { Block } from './results/blocks.ts';
@@ -13,9 +12,11 @@ import type { Comparison, RunResult } from './results/compare.ts';
 import { differingSettings } from './report/differing-settings.ts';
 import { fidelityBlocks } from './report/fidelity.ts';
 import { loggedResults } from './report/logged.ts';
+import { unknownText } from './report/unknown.ts';
 import { nodesPlot } from './results/nodes-plot.ts';
 import { outcomeWarnings } from './results/outcome-warnings.ts';
 import { comparisonPlot, curvePlot } from './results/plots.ts';
+import type { Plot } from './results/plots.ts';
 import { confidence } from './results/statistics.ts';
 import { writeWhole } from './results/store.ts';
 import { sweepPlot, tradeoffPlot } from './results/sweep-plots.ts';
@@ -25,8 +26,10 @@ import { splitsTime, timePlot, timeTable } from './results/time-plot.ts';
 
 /** Returns the report's tables, plots and warnings. */
 export function writeResults(experiment: Study, results: readonly RunResult[], dir: string): Block[] {
-  const { name, source, spec, traces, policyFiles, notes } = experiment,
-    comparisons = compare(results);
+  const { name, source, spec, traces, policyFiles, notes } = experiment;
+  const cases = Map.groupBy(results, caseName);
+  const asked = [...cases.values()].flatMap((runs) => shownMetrics(experiment, runs));
+  const comparisons = compare(results, asked);
   const write = (file: string, text: string): void => writeWhole(join(dir, file), text);
   const record = {
     name,
@@ -38,12 +41,15 @@ export function writeResults(experiment: Study, results: readonly RunResult[], d
     notes,
     confidence,
     comparisons,
-    runs: results.map(({ curve: _curve, details: _details, taskSummary: _tasks, nodeChart: _chart, ...run }) => run),
+    runs: results.map(
+      ({ curve: _curve, details: _details, taskSummary: _tasks, nodeChart: _chart, evidence: _evidence, ...run }) =>
+        run,
+    ),
   };
   write('results.json', `${JSON.stringify(record, null, 2)}\n`);
   for (const [file, text] of Object.entries(csvFiles(results, comparisons))) write(file, text);
   if (results.some(({ taskSummary }) => taskSummary)) write('outcomes.csv', outcomesCsv(results));
-  const blocks = [...Map.groupBy(results, caseName)].flatMap(([prefix, runs]) =>
+  const blocks = [...cases].flatMap(([prefix, runs]) =>
     caseBlocks(
       experiment,
       runs,
@@ -57,8 +63,12 @@ export function writeResults(experiment: Study, results: readonly RunResult[], d
 function caseBlocks(experiment: Study, runs: readonly RunResult[], comparisons: readonly Comparison[]): Block[] {
   const { spec, points } = experiment;
   const first = runs[0] as RunResult;
-  const { fill, caveats, logged } = inputsOf(experiment, runs);
-  const plot = (name: string, svg: string): Block => ({ kind: 'plot', file: `${caseName(first)}_${name}.svg`, svg });
+  const { caveats, logged } = inputsOf(experiment, runs);
+  const plot = (name: string, drawn: Plot): Block => ({
+    kind: 'plot',
+    file: `${caseName(first)}_${name}.svg`,
+    ...drawn,
+  });
   const find = (metric: MetricName): Comparison | undefined => comparisons.find((each) => each.metric === metric);
   const warningsOf = (names: readonly MetricName[]): string[] => [
     ...new Set(names.flatMap((metric) => find(metric)?.warnings ?? [])),
@@ -67,7 +77,7 @@ function caseBlocks(experiment: Study, runs: readonly RunResult[], comparisons: 
     ...caveats,
     ...warningsOf(names).map((warning) => `Warning: ${warning}`),
   ];
-  const shown = spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
+  const shown = shownMetrics(experiment, runs);
   const withWaits = logged.filter(({ taskSummary }) => taskSummary !== undefined);
   const blocks: Block[] = [
     { kind: 'heading', text: caseTitle(first) },
@@ -79,14 +89,17 @@ function caseBlocks(experiment: Study, runs: readonly RunResult[], comparisons: 
   for (const metric of shown) {
     const comparison = find(metric);
     if (comparison === undefined) {
-      blocks.push({ kind: 'remark', text: absenceText(metric, runs) });
+      blocks.push({ kind: 'remark', text: unknownText(metric, runs), answers: metric });
       continue;
     }
-    const svg =
+    const drawn =
       spec.sweep === undefined || points === undefined
         ? comparisonPlot(comparison, runs, notesOn([metric]), spec.logScale, logged)
         : sweepPlot(comparison, spec.sweep.setting, points, notesOn([metric]), spec.logScale);
-    blocks.push(comparisonTable(comparison), plot(metric, svg));
+    blocks.push({ ...comparisonTable(comparison), answers: metric }, { ...plot(metric, drawn), answers: metric });
+    const unknown = comparison.verdicts.flatMap((verdict) => verdict.unknown);
+    const lacking = runs.filter(({ policy }) => unknown.includes(policy));
+    if (lacking.length > 0) blocks.push({ kind: 'remark', text: unknownText(metric, lacking), answers: metric });
   }
   if (splitsTime(runs)) blocks.push(timeTable(runs), plot('time', timePlot(runs, caveats)));
   const axes = tradeoffAxes(experiment, shown);
@@ -106,14 +119,15 @@ function caseBlocks(experiment: Study, runs: readonly RunResult[], comparisons: 
   return [...blocks, ...warnings.map((text): Block => ({ kind: 'warning', text }))];
 }
 
-function inputsOf(
-  experiment: Study,
-  runs: readonly RunResult[],
-): Pick<Workload, 'fill'> & { caveats: string[]; logged: RunResult[] } {
+function shownMetrics(experiment: Study, runs: readonly RunResult[]): readonly MetricName[] {
+  const fill = 'scenarios' in experiment ? undefined : experiment.workloads.get(runs[0]?.workload ?? '')?.fill;
+  return experiment.spec.metrics ?? (fill === undefined ? usualMetrics(runs) : [`${fill.resource}Allocated` as const]);
+}
+
+function inputsOf(experiment: Study, runs: readonly RunResult[]): { caveats: string[]; logged: RunResult[] } {
   if ('scenarios' in experiment) return { caveats: [], logged: [] };
-  const { workload, failures } = runs[0] as RunResult;
+  const { failures } = runs[0] as RunResult;
   return {
-    fill: experiment.workloads.get(workload)?.fill,
     caveats: experiment.spec.failures[failures]?.trace?.format === 'lanl' ? [syntheticDomainsNote] : [],
     logged: loggedResults(experiment, runs),
   };
@@ -133,18 +147,6 @@ const policyWarnings = (runs: readonly RunResult[]): string[] =>
     ];
   });
 
-function absenceText(metric: MetricName, runs: readonly RunResult[]): string {
-  if (metric === 'timeBetweenFailures' && splitsTime(runs)) {
-    return `${metric} is unknown, because some run of each policy had no failure of its largest gangs. Add time.`;
-  }
-  if ((metric === 'makespan' || metric === 'utilization') && splitsTime(runs)) {
-    return `${metric} is unknown, because runs ended before their last task did. Raise the duration, and set "stopWhenDone: true".`;
-  }
-  const lacking = runs.filter(({ metrics }) => !(metric in metrics));
-  if (lacking.length === runs.length) return `${metric} does not apply here.`;
-  return `${metric} can't be compared, because it is unknown for ${[...new Set(lacking.map(({ policy }) => policy))].join(', ')}.`;
-}
-
 /** A trade-off pairs the policies by their position, and a metric may leave some out. */
 function withSharedPolicies(comparisons: readonly (Comparison | undefined)[]): (Comparison | undefined)[] {
   const isShared = ({ policy }: { policy: string }): boolean =>
@@ -158,6 +160,9 @@ function withSharedPolicies(comparisons: readonly (Comparison | undefined)[]): (
  */
 function usualMetrics(runs: readonly RunResult[]): MetricName[] {
   const has = (metric: MetricName): boolean => runs.some(({ metrics }) => metric in metrics);
+  // If these two are unknown, the reader has to learn why.
+  const applies = (metric: MetricName): boolean =>
+    has(metric === 'waitingTime' || metric === 'completionTime' ? 'tasksCompleted' : metric);
   const extras = (
     [
       'preemptions',
@@ -174,7 +179,7 @@ function usualMetrics(runs: readonly RunResult[]): MetricName[] {
       'ettr',
       'timeUseful',
     ] as const
-  ).filter(has);
+  ).filter(applies);
   if (has('tasksCompleted') && !has('downtime')) return extras;
   const hasNeedless = runs.some(({ metrics }) => (metrics.needlessEvictions ?? 0) > 0);
   return ['unavailability', 'downtime', ...(hasNeedless ? (['needlessEvictions'] as const) : []), ...extras];

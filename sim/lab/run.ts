@@ -14,15 +14,18 @@ import { deviceOptions } from './engine/gpus.ts';
 import type { DeviceChooser } from './engine/gpus.ts';
 import { FailureHistory } from './engine/history.ts';
 import { Timeline } from './engine/timeline.ts';
-import { canHalt, drainsOf, drawOutages, isRandom, maySlow, traceShareOf } from './experiment/failures.ts';
+import { canHalt, drainsOf, isRandom, maySlow, traceShareOf } from './experiment/failures.ts';
+import type { Failures } from './experiment/failures.ts';
 import { partsOf } from './experiment/load.ts';
 import type { Experiment } from './experiment/load.ts';
-import { redeclare } from './experiment/declarations.ts';
+import { drawRun } from './experiment/draw.ts';
+import type { Drawn } from './experiment/draw.ts';
 import { digestOf } from './experiment/played.ts';
 import { settingsInEffect } from './experiment/settings.ts';
 import { failuresFor } from './experiment/windows.ts';
-import { drawReplicas } from './experiment/workload.ts';
 import { randomFor } from './model/distribution.ts';
+import { labLimits } from './model/limits.ts';
+import type { Played } from './model/metrics.ts';
 import type { PolicySpec } from './model/schema.ts';
 import type { Replica } from './model/types.ts';
 import type { Run, RunResult } from './results/compare.ts';
@@ -37,7 +40,8 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
   const failures = failuresFor(parts.failures, workload, seed);
   const { duration: durationMs, startup: startupMs, detection: detectionMs, images, concurrency } = spec;
   const { scheduler, timings, spread, preemption } = settings;
-  const replicas = redeclare(drawReplicas(workload, seed, durationMs), settings);
+  const drawn = drawRun({ ...parts, failures }, seed);
+  const { replicas, outages, sequel } = drawn;
   const name = typeof scheduler === 'string' ? scheduler : scheduler.policy;
   const fgd = name === 'fgd' ? createFgd(replicas) : null;
   const chooseDevices = name === 'random' ? anyDevices(randomFor(seed, 'devices')) : fgd?.chooseDevices;
@@ -52,8 +56,14 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
   const policy = withPlatformTies(loaded, settings);
   try {
     const { fill } = workload;
-    const queue = fill === undefined ? queueFor(settings, tasks, replicas, nodes.length) : undefined;
-    const hasOnlyGangs = queue !== undefined && replicas.every(({ work }) => work !== undefined);
+    // A kind of task that this seed draws only after the window must find the same model.
+    const hasGangs = workload.tasks.some(({ gang, timeLimit }) => (gang ?? timeLimit) !== undefined);
+    const queue =
+      fill === undefined
+        ? queueFor(settings, tasks, replicas, nodes.length, hasGangs || experiment.queuesGangs)
+        : undefined;
+    const hasOnlyGangs =
+      queue !== undefined && [replicas, workload.tasks].every((own) => own.every(({ work }) => work !== undefined));
     const sumsOnly = hasOnlyGangs && !usersCodeSeesNodes(policy, settings);
     const hasServices = fill === undefined && replicas.some(({ template }) => template.service !== null);
     const described = { ...run, settings: settingsInEffect(parts, policy, queue, hasServices) };
@@ -61,6 +71,7 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
     if (fill !== undefined) return { ...described, ...runFill(cluster, replicas, fill, randomFor(seed, 'fill')) };
     const timeline = new Timeline(cluster, {
       durationMs,
+      sequel,
       stopsWhenDone: spec.stopWhenDone,
       startupMs,
       detectionMs,
@@ -77,20 +88,33 @@ export async function executeRun(experiment: Experiment, run: Run, pause?: () =>
       drains: drainsOf(failures, nodes),
       chartsNodes: seed === spec.seeds[0] && replicas.some(({ work }) => work !== undefined),
     });
-    const outages = drawOutages(failures, nodes, seed, durationMs);
     const steps = timeline.runInSteps(replicas, outages);
     let step = steps.next();
     for (; !step.done; step = steps.next()) await pause?.();
-    const traceShare = traceShareOf(failures, seed, durationMs, timeline.nowMs);
-    const played = { digest: digestOf(replicas, outages), ...(traceShare !== undefined && { traceShare }) };
+    const played = playedIn(drawn, failures, seed, durationMs, timeline.windowMs);
     const measurement = { ...step.value, played };
-    if (!isRandom(failures)) return { ...described, ...measurement };
-    const evidence = timeline.evidence();
+    const evidence = { ...timeline.evidence(), isRandom: isRandom(failures) };
+    if (!evidence.isRandom && outages.length === 0) return { ...described, ...measurement };
     const halts = canHalt(failures, nodes, policy.rules, voters.length > 0) ? evidence.halts : null;
     return { ...described, ...measurement, evidence: { ...evidence, halts } };
   } finally {
     close();
   }
+}
+
+function playedIn(
+  { replicas, outages, sequel }: Drawn,
+  failures: Failures,
+  seed: number,
+  durationMs: number,
+  windowMs: number,
+): Played {
+  const traceShare = traceShareOf(failures, seed, durationMs, windowMs);
+  return {
+    digest: digestOf(replicas, outages),
+    ...(traceShare !== undefined && { traceShare }),
+    ...(sequel && sequel.limitMs < labLimits.durationsMax * durationMs && { endsWithRecord: true }),
+  };
 }
 
 function usersCodeSeesNodes({ filter, score, evaluate }: SchedulingPolicy, { scheduler }: PolicySpec): boolean {
@@ -104,17 +128,17 @@ function withPlatformTies(policy: SchedulingPolicy, { platform }: PolicySpec): S
   return platform === 'kubernetes' && isDefault ? { ...policy, ties: 'random' } : policy;
 }
 
-/** Undefined if nothing needs the queue of gangs. Tasks then wait among the other pods. */
+/** Undefined if no task or policy of the study needs the queue of gangs. Tasks then wait among the other pods. */
 function queueFor(
   settings: PolicySpec,
   policy: TaskPolicy,
   replicas: readonly Replica[],
   nodes: number,
+  isAskedFor = false,
 ): QueueOptions | undefined {
   const { queue, spares, progressWindow: progressWindowMs = progressWindowMsDefault } = settings;
-  const { order, rank, checkpointEveryMs, checkProgress } = policy;
-  const isAskedFor = (queue ?? spares ?? order ?? rank ?? checkpointEveryMs ?? checkProgress) !== undefined;
-  if (!replicas.some(({ work }) => work && (isAskedFor || work.gang || work.limitMs))) return undefined;
+  const hasHooks = (policy.order ?? policy.rank ?? policy.checkpointEveryMs ?? policy.checkProgress) !== undefined;
+  if (!replicas.some(({ work }) => work && (isAskedFor || hasHooks || work.gang || work.limitMs))) return undefined;
   // In floating point, 2.2% of 1,500 is slightly more than 33.
   const count = typeof spares === 'string' ? Math.ceil((nodes * Number.parseFloat(spares)) / 100 - 1e-9) : spares;
   return { ...policy, discipline: queue ?? 'priority', spares: count ?? 0, progressWindowMs };

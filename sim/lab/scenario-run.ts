@@ -14,8 +14,9 @@ const sum = <T>(items: readonly T[], of: (item: T) => number): number =>
   items.reduce((total, item) => total + of(item), 0);
 const percent = (part: number, whole: number): number => (whole === 0 ? 0 : (100 * part) / whole);
 
-export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<RunResult> {
+export async function playRun({ scenarios, drawingFaults }: ScenarioStudy, run: Run): Promise<RunResult> {
   const result = await runScenario(present(scenarios.get(run.id), 'the scenario of a run'), { seed: run.seed });
+  const evidence = { isRandom: true, outages: result.faults.length, halts: null, costs: {} };
   const { applications, durationSeconds, symptoms, warnings } = result;
   const clients = result.traffic?.clients ?? [];
   const latencies = clients.flatMap(({ p99Ms }) => p99Ms ?? []);
@@ -45,7 +46,14 @@ export async function playRun({ scenarios }: ScenarioStudy, run: Run): Promise<R
     const { replicas, timeline, downtimeSeconds: downtime } = application;
     rows.add('services', { service: displayName(application), replicas, ready: timeline.at(-1)?.ready, downtime });
   }
-  return { ...run, metrics, curve: curveOf(result), details: rows.details(), ...(warnings.length > 0 && { warnings }) };
+  return {
+    ...run,
+    metrics,
+    ...(drawingFaults.has(run.id) && { evidence }),
+    curve: curveOf(result),
+    details: rows.details(),
+    ...(warnings.length > 0 && { warnings }),
+  };
 }
 
 /** By the share of the run, because a study may vary its duration. */

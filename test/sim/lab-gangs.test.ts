@@ -399,21 +399,25 @@ test('a gang that never fails hides no other time between failures, and few fail
   });
   const [{ policy, mean }, ...others] = timeBetweenFailures.policies;
   assert.equal([policy, mean, others], ['p@2', 1000 / 3600, []]);
-  assert.match(timeBetweenFailures.warnings[0], 'leaves out p@1');
-  assert.match(timeBetweenFailures.warnings[1], 'only 1 failure');
+  assert.equal(timeBetweenFailures.verdicts[0].unknown, ['p@1']);
+  assert.match(timeBetweenFailures.warnings[0], 'only 1 failure');
 });
 
-test('a comparison warns if only some of its policies run tasks as gangs', async () => {
-  const { workLost } = await compareAll({
+test('if one policy needs the queue of gangs, all run their tasks in it', async () => {
+  const module = (name, body) => ({ scheduler: { module: write(name, `export default ${body}`) } });
+  const studyWith = (other) => ({
     workload: { tasks: [{ count: 1, work: '500s' }] },
     faults: [{ at: '100s', isolate: 'all', for: '1s' }],
-    policies: { plain: 'default', queued: { queue: 'priority' } },
+    policies: { plain: 'default', other },
   });
-  assert.equal(
-    workLost.policies.map(({ mean }) => Math.round(mean)),
-    [0, 17],
-  );
-  assert.match(workLost.warnings[0], 'Give plain "queue: priority"');
+  const lost = async (other) =>
+    (await compareAll(studyWith(other))).workLost.policies.map(({ mean }) => Math.round(mean));
+  assert.equal(await lost({ queue: 'priority' }), [17, 17]);
+  assert.equal(await lost(module('ranks.mjs', '() => ({ rank: () => 0 })')), [17, 17]);
+  assert.equal(await lost(module('scores.mjs', '{ score: () => 0 }')), [0, 0]);
+  const withProgram = load(studyWith({ scheduler: { program: ['true'], answers: ['rank'] } }));
+  assert.match(withProgram.notes[0], 'The policy other needs the queue of gangs');
+  assert.is.not(withProgram.runs[0].id, load(studyWith('packing')).runs[0].id);
 });
 
 test("a range of time limits hides a task's work, and a fixed share is pointed out", () => {

@@ -166,6 +166,28 @@ n1|2025-01-01T00:06:00|2025-01-01T00:07:00|DOWN`;
   );
 });
 
+test("a job's memory is read, and each node's is inferred as its cores are", () => {
+  const row = (id, start, tres, nodes) =>
+    `${id}|2026-03-02T00:00:00|2026-03-02T0${start}:00:00|01:00:00|${tres}|${nodes}`;
+  const rows = [
+    'JobID|Submit|Start|Elapsed|AllocTRES|NodeList',
+    row(1, 0, 'cpu=2,mem=1.5T,node=2', 'n[1-2]'),
+    row(2, 1, 'cpu=1,mem=500G,node=1', 'n1'),
+    row(3, 1, 'cpu=1,mem=409600,node=1', 'n1'),
+  ];
+  const trace = { format: 'sacct', file: 'log' };
+  const { clusters, workloads } = load({ cluster: { trace }, workload: { trace }, files: { log: rows.join('\n') } });
+  assert.equal(
+    workloads.get('w').traced.map(({ template }) => template.spec.containers[0].resources.requests.memory),
+    [768, 500, 400].map((gibibytes) => `${1024 * gibibytes}Mi`),
+  );
+  assert.equal(
+    clusters.get('c').map(({ capacity }) => capacity.memoryBytes / 2 ** 30),
+    [900, 768],
+  );
+  assert.throws(() => read('sacct', `${rows[0]}\n${row(1, 0, 'cpu=1,mem=lots', 'n1')}`), /such as 64G for mem/);
+});
+
 test('shoal lab LOG compares the queues with the log, and prints its study', () => {
   const shoal = join(import.meta.dirname, '../../runtime/cli/shoal.ts');
   const said = execFileSync(

@@ -51,7 +51,7 @@ test("the lab and the full simulator agree on which zone's failure loses the quo
 test("a scenario doesn't report a pod as stuck while Kubernetes' rate limit delays its eviction", async () => {
   const { applications, symptoms } = await runScenario({
     platform: 'kubernetes',
-    timings: { evictionInterval: '100s' },
+    timings: { nodeGrace: '0s', toleration: '5s', evictionInterval: '100s' },
     nodes: [
       { name: 'home', zones: ['a'] },
       { count: 2, zones: ['b'] },
@@ -255,13 +255,16 @@ function reportOf(downtimes) {
 }
 
 test('a verdict names who beats a policy if the table does not show it', () => {
-  const downtimes = { first: [0, 40, 10], good: [5, 6, 7], bad: [15, 16, 17] };
-  assert.match(reportOf(downtimes), 'No clear winner. Unbeaten: first, good. bad loses to good.');
+  const downtimes = { first: [0, 40, 10], good: [5, 6, 7], bad: [15, 16, 17.1] };
+  assert.match(
+    reportOf(downtimes),
+    /The study can't tell. Unbeaten: good, first. About \d+ seeds .* bad loses to good./,
+  );
 });
 
 test('a sweep of several policies has a verdict for each value', () => {
   const downtimes = { 'a@1': [1, 3, 2], 'a@20': [90, 91, 92], 'b@1': [2, 1, 3], 'b@20': [50, 52, 51] };
-  assert.match(reportOf(downtimes), 'No clear winner at 1. b wins at 20.');
+  assert.match(reportOf(downtimes), "The study can't tell at 1. b wins at 20.");
 });
 
 test('a sweep of a parameter that the policy does not list gets a note', () => {
@@ -283,11 +286,11 @@ test('tasks that each need the whole node run one after another', async () => {
     [
       [5, 400],
       [405, 800],
-      [805, null],
-      [null, null],
+      [805, 1200],
+      [1205, 1600],
     ],
   );
-  assert.equal([run.tasksCompleted, run.waitingTime, run.completionTime], [50, (5 + 405 + 805 + 1000) / 4, 600]);
+  assert.equal([run.tasksCompleted, run.waitingTime, run.completionTime], [100, 605, 1000]);
 });
 
 test('an interrupted task resumes from its last complete checkpoint', async () => {
@@ -421,9 +424,10 @@ test("under random failures, the lab's metrics agree with its event log, and no 
     const replicas = new Map();
     const seconds = { at: 0, wanted: 0, ready: 0 };
     for (const { time, event, name, replica, node } of [...run.events, { time: 3600, name: '' }]) {
-      seconds.wanted += (time - seconds.at) * replicas.size;
-      seconds.ready += (time - seconds.at) * [...replicas.values()].filter(({ ready }) => ready).length;
-      seconds.at = time;
+      const elapsed = Math.max(0, time) - seconds.at;
+      seconds.wanted += elapsed * replicas.size;
+      seconds.ready += elapsed * [...replicas.values()].filter(({ ready }) => ready).length;
+      seconds.at += elapsed;
       const key = `${name} ${replica}`;
       if (event === 'arrived') replicas.set(key, { cpu: name.startsWith('high') ? 2 : 1 });
       if (['ready', 'unready'].includes(event)) replicas.get(key).ready = event === 'ready';

@@ -72,17 +72,35 @@ test('percentiles and bounded slowdown are taken over tasks, and by their size',
   assert.match(readFileSync(join(dir, 'outcomes.csv'), 'utf8'), 'c,w,f,p,1,1,1,1,0,0,0,0,0,100,100,100,100,10.2,');
 });
 
-test('a winner that left out a task says so, even if the counts of outcomes are equal', async () => {
+test('only a gang of several pods gets the advice about "hold"', async () => {
+  const warningFor = async (gang) => {
+    const { result } = await play(study(2, [job('a', gang, '1h')], { faults: [kill('all')] }));
+    return outcomeWarnings([result])[0];
+  };
+  assert.match(await warningFor(2), 'unless it has "hold"');
+  assert.match(await warningFor(undefined), /lacked nodes at the end \(a\)[^"]*$/);
+});
+
+test('a policy wins nothing by the end of the run, or by leaving a task out', async () => {
   const policies = { fifo: { queue: 'in-order' }, lifo: { scheduler: ordering('b.id - a.id') } };
-  const options = study(1, [job('long', 1, '900s'), job('short', 1, '200s')], {
-    policies,
-    seeds: 2,
-    metrics: ['completionTime'],
-  });
-  const said = await report(options);
-  assert.match(said, 'Winner: lifo, but it left out 2 tasks that another policy started or completed.');
-  assert.match(said, 'better, but left out 2 tasks');
-  assert.match(await report({ ...options, duration: '1h' }), 'Winner: lifo.');
+  const options = (more, metric) =>
+    study(1, [job('long', 1, '900s', more), job('short', 1, '200s')], { policies, seeds: 6, metrics: [metric] });
+  assert.match(
+    await report(options({}, 'completionTime')),
+    /fifo +1000 ± 0 .*\n +lifo +650 ± 0 .* better\n +Winner: lifo/,
+  );
+  const leaving = await report(options({ for: '950s' }, 'completionTime'));
+  assert.match(leaving, /lifo +unknown\n +No winner, because the result is unknown for lifo/);
+  assert.match(leaving, 'completionTime is unknown, because 6 tasks left or timed out');
+  assert.match(await report(options({ for: '950s' }, 'waitingTime')), 'No winner: lifo leads, but left out 6 tasks');
+  assert.not.match(readFileSync(join(dir, 'summary.csv'), 'utf8'), /waitingTime,.*,true,/);
+});
+
+test('the chart of nodes has a panel for each policy of a long sweep', async () => {
+  const sweep = { setting: 'startup', values: ['1s', '2s', '3s', '4s', '5s', '6s'], tradeoff: null };
+  await report(study(1, [job('a', 1, '70s')], { policies: { a: {}, b: {}, c: {} }, sweep }));
+  const chart = readFileSync(join(dir, 'c_w_f_nodes.svg'), 'utf8');
+  assert.equal(chart.match(/\w@\w+/g), ['a@1s', 'a@6s', 'b@1s', 'b@6s', 'c@1s', 'c@6s']);
 });
 
 test('the chart of nodes shows a task, an outage and idle time where they were', async () => {
@@ -141,11 +159,14 @@ test('nodes of random ages fail at the long-run rate from the start', () => {
   // Each has a mean of 150 days.
   for (const uptime of [{ weibull: '118.5d', shape: 0.7 }, { weibull: '169.26d', shape: 2 }, '150d']) {
     const rule = { uptime, downtime: '50d' };
-    assert.match(load({ failures: { random: [rule] } }).notes[0], 'All nodes are new');
-    const { failures } = load({ failures: { random: [{ ...rule, ages: 'random' }] } });
+    const isFixed = uptime === '150d';
+    assert.is(/All nodes are new/.test(load({ failures: { random: [rule] } }).notes[0]), isFixed);
+    const { failures } = load({ failures: { random: [{ ...rule, ...(isFixed && { ages: 'random' }) }] } });
     const outages = drawOutages(failures.get('f'), nodes, 1, 30 * dayMs);
     near(outages.filter(({ fromMs }) => fromMs > 0).length, (20_000 * 30) / 200, 0.05);
-    near(outages.filter(({ fromMs }) => fromMs === 0).length, 20_000 / 4, 0.05);
+    near(outages.filter(({ fromMs }) => fromMs <= 0).length, 20_000 / 4, 0.05);
+    const earlier = drawOutages(failures.get('f'), nodes, 1, dayMs, { fromMs: -30 * dayMs, untilMs: 0 });
+    near(earlier.filter(({ untilMs }) => untilMs < 0).length, (20_000 * 30) / 200, 0.05);
   }
 });
 

@@ -219,9 +219,9 @@ test('a run that stops when done measures its makespan, and one that is cut off 
     replay('swf', jobs, { policy: { queue: 'in-order' }, stopWhenDone: false, duration: '4000s' }),
   );
   assert.equal([padded.makespan, Math.round(padded.utilization), padded.timeUseful], [3000, 67, 50]);
-  const cut = await play(replay('swf', jobs, { duration: '1500s' }));
+  const cut = await play(replay('swf', jobs, { duration: '150s' }));
   assert.is(cut.makespan, undefined);
-  assert.match(cut.result.warnings[0], 'before the last task ended');
+  assert.is((await play(replay('swf', jobs, { duration: '1500s' }))).makespan, 2000);
   const plain = await play({
     stopWhenDone: true,
     startup: '0s',
@@ -271,7 +271,7 @@ test('the report names differing settings and the distance from the log, and the
     /defines +- +rank/,
     /\(the log\) +900 +45\n/,
     /easy +0 +0% +0\n/,
-    /model memory/,
+    /model partitions/,
   ])
     assert.match(text, line);
   assert.not.match(text, /\n +queue /);
@@ -285,6 +285,10 @@ test('the report names differing settings and the distance from the log, and the
   assert.is(page.match(/<table>/g).length, blocks.filter(({ kind }) => kind === 'table').length);
   for (const part of ['No policy comes near', 'joinAttempts', '<td>&#60;b&#62;</td>']) assert.match(page, part);
   assert.not.match(page, '<b>');
+  const opening = /<dl><dt>Tasks completed: under which policy is it highest\?<\/dt><dd>No winner/;
+  assert.match(page, opening);
+  assert.ok(page.indexOf('<h3>Tasks completed') < page.indexOf('<h3>Settings in which'));
+  assert.match(/<svg .*?<title>(.*?)</s.exec(page)[1], 'Tasks completed');
 });
 
 test('a replay that matches its log gets no warning', async () => {

@@ -32,7 +32,10 @@ test("a sweep sets a scenario's field, and gets the usual tables and plots", asy
     results.map(({ metrics }) => metrics.unavailability),
     [10, 10, 40, 40],
   );
-  assert.match(reportText(writeResults(loaded, results, dir)), /default@8s +8 ± 0 .*\+6 ± 0 +worse/);
+  assert.match(
+    reportText(writeResults(loaded, results, dir)),
+    /default@8s +8 ± 0 .*\+6 ± 0 +can't tell\n.*About 6 seeds/,
+  );
   assert.match(readFileSync(join(dir, 'default_default_default_downtime.svg'), 'utf8'), 'faults[0].for');
 });
 

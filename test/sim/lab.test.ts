@@ -194,16 +194,55 @@ test('a sweep varies a timing or any field', async () => {
   assert.throws(() => downtimes('policies.q.preemption', [true, false]), /names none of the policies/);
 });
 
-test('intervals stay possible, and few or dominant outages are warned of', () => {
+test('intervals stay possible, and a lone policy is warned of few or dominant outages', () => {
   const judge = (evidence) =>
     compare([0, 0, 130].map((downtime, seed) => ({ policy: 'p', seed, metrics: { downtime }, evidence })))[0];
   const { interval, percentiles } = judge().policies[0];
   assert.equal([interval[0], percentiles.p50, percentiles.p95, judge().warnings], [0, 0, 130, []]);
-  const even = { outages: 100, halts: null, costs: { downtime: [100, 100] } };
-  assert.equal(judge(even).warnings, []);
-  assert.match(judge({ ...even, outages: 10 }).warnings[0], 'only 30 outages');
-  assert.match(judge({ ...even, costs: { downtime: [100, 10_000] } }).warnings[0], 'about 3 of the 300 outages');
-  assert.match(judge({ ...even, halts: 0 }).warnings[0], 'overlapping outages');
+  const costing = (downtime) => ({ isRandom: true, outages: downtime.length, halts: null, costs: { downtime } });
+  const even = Array(20).fill(1);
+  assert.equal(judge(costing(even)).warnings, []);
+  assert.match(judge(costing([1, 1])).warnings[0], 'Fewer than 30 outages');
+  assert.match(judge(costing([...even, 100])).warnings[0], 'Fewer than 30 outages');
+  assert.match(judge({ ...costing(even), halts: 0 }).warnings[0], 'overlapping outages');
+});
+
+test('one very costly outage spoils a verdict only if it cost the leader', () => {
+  const winnerWith = (good, bad) => {
+    const runOf = (policy, seed, costs) => {
+      const evidence = { isRandom: true, outages: 5, halts: null, costs: { downtime: costs } };
+      return { policy, seed, evidence, metrics: { downtime: costs.reduce((sum, cost) => sum + cost) } };
+    };
+    const runs = [...Array(10).keys()].flatMap((seed) => [
+      runOf('good', seed, [0, 0, 0, 0, seed === 0 ? good : 0]),
+      runOf('bad', seed, [9, 10, 11, 10 + seed, seed === 0 ? bad : 0]),
+    ]);
+    return compare(runs)[0].winner;
+  };
+  assert.equal([winnerWith(0, 0), winnerWith(0, 1000), winnerWith(100, 0)], ['good', 'good', null]);
+});
+
+test('a drawn target is a random outage, and the verdict says how many seeds it needs', async () => {
+  const downtimeOver = async (seeds) => {
+    const study = load({
+      seeds,
+      workload: { services: [{ name: 'web', count: 3 }] },
+      failures: { faults: [kill('random node')] },
+      policies: { fast: {}, slow: { timings: 'kubernetes' } },
+    });
+    const results = await Promise.all(study.runs.map((run) => executeRun(study, run)));
+    return compare(results).find(({ metric }) => metric === 'downtime');
+  };
+  const { winner, doubt, seedsNeeded } = (await downtimeOver(10)).verdicts[0];
+  assert.equal([winner, doubt, seedsNeeded], [null, 'few-outages', 30]);
+  assert.is((await downtimeOver(30)).winner, 'fast');
+});
+
+test("timings that a mapping omits are the platform's", () => {
+  const timingsOf = (policy) => load({ policy }).spec.policies.p.timings;
+  const kubernetes = { platform: 'kubernetes' };
+  assert.equal(timingsOf({ ...kubernetes, timings: { toleration: '300s' } }), timingsOf(kubernetes));
+  assert.equal(timingsOf({ ...kubernetes, timings: 'shoal' }), timingsOf({ timings: { toleration: '5s' } }));
 });
 
 test('verify repeats runs in the full simulator, and notices another ranking', () => {
@@ -238,7 +277,7 @@ test('verify ties means next to zero, and also ranks by the metrics that the stu
 });
 
 test('tasks wait for room, and maxPerNode holds', async () => {
-  const tasks = [{ every: '400s', for: '500s', cpu: 4 }];
+  const tasks = [{ count: 2, every: '400s', for: '500s', cpu: 4 }];
   const { unavailability, cpuAllocated } = await measure({ nodes: [{}], workload: { tasks } });
   assert.equal([unavailability, cpuAllocated], [(100 * (5 + 105)) / 700, 60]);
   assert.is((await measure({ workload: { services: [{ name: 's', replicas: 9, maxPerNode: 2 }] } })).unplaced, 3);
@@ -285,7 +324,7 @@ test('random durations have the right mean, and a domain fails as one', () => {
   assert.not.equal(times('node-1', 1), times('node-1', 2));
 });
 
-test('a winner needs paired intervals that exclude zero against every other policy', () => {
+test('a winner must be better than every other policy, seed by seed', () => {
   assert.equal(
     [1, 2, 9, 30].map((degrees) => criticalT(degrees).toFixed(3)),
     ['12.706', '4.303', '2.262', '2.042'],
@@ -406,7 +445,7 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
   const failures = { random: [{ uptime: { exponential: '5m' }, downtime: '2m' }] };
   write('policies/p.mts', 'export default { score: (_, node) => -node.used.pods };');
   const policies = { slow: 'kubernetes', own: { scheduler: { module: '../policies/p.mts' } } };
-  const file = write('study/s.yaml', specOf({ failures, policies, seeds: 4, duration: '1h' })),
+  const file = write('study/s.yaml', specOf({ failures, policies, seeds: 4, duration: '4h' })),
     out = join(dir, 'out');
   const files = (folder) =>
     readdirSync(folder)
@@ -454,6 +493,37 @@ test('a resumed run and the shards of a Job write the same files as one run', ()
     loadExperiment(file).runs.map(({ id }, i) => id === runs[i].id),
     runs.map((run) => run.policy === 'slow'),
   );
+});
+
+test("no run is reused after a file of a policy's code has changed", () => {
+  const module = "import { sign } from '../lib/sign.mjs'; export default { score: (_, { used }) => sign * used.pods };";
+  write('stale/study/p.mjs', module);
+  write(
+    'stale/study/program.mjs',
+    `
+    import { createInterface } from 'node:readline';
+    import { sign } from '../lib/sign.mjs';
+    for await (const line of createInterface(process.stdin))
+      console.log(JSON.stringify({ scores: JSON.parse(line).nodes.map(({ siblings }) => sign * siblings) }));`,
+  );
+  const policies = {
+    usual: 'default',
+    module: { scheduler: { module: 'p.mjs', ties: 'name' } },
+    program: { scheduler: { program: [process.execPath, 'program.mjs'], ties: 'name' } },
+  };
+  const workload = { services: [{ name: 'web', replicas: 2 }] };
+  const file = write('stale/study/s.yaml', specOf({ workload, policies, failures: { faults: [kill('node node-1')] } }));
+  const out = join(dir, 'stale/study/out');
+  function run() {
+    const { stderr } = lab([file, '--out', out, '--jobs=1']);
+    const { runs } = JSON.parse(readFileSync(join(out, 'results.json'), 'utf8'));
+    return [Number(/Reusing (\d)/.exec(stderr)?.[1] ?? 0), ...runs.map(({ metrics }) => metrics.downtime)];
+  }
+  write('stale/lib/sign.mjs', 'export const sign = 1;');
+  assert.equal(run(), [0, 0, 15, 15]);
+  assert.equal(run(), [2, 0, 15, 15]);
+  write('stale/lib/sign.mjs', 'export const sign = -1;');
+  assert.equal(run(), [1, 0, 0, 0]);
 });
 
 test('the examples that need no trace load', () => {

@@ -1,6 +1,7 @@
 // Integrates wanted and ready replicas, services that are down, and allocated resources over simulated time.
 
 import { tally } from '../../../actors/leader/scheduler/tally.ts';
+import { labLimits } from '../model/limits.ts';
 import type { Evidence, Measurement, MetricName } from '../model/metrics.ts';
 import type { Service } from '../model/types.ts';
 import { allocationMetrics } from './cluster.ts';
@@ -88,12 +89,20 @@ class OutageLedger {
     tally(costs, outage, cost);
   }
 
-  moments(): Evidence['costs'] {
-    return Object.fromEntries(
-      [...this.#costs].map(([metric, costs]) => [
-        metric,
-        [...costs.values()].reduce(([sum = 0, squares = 0], cost) => [sum + cost, squares + cost ** 2], [0, 0]),
-      ]),
-    );
+  clear(): void {
+    this.#costs.clear();
+  }
+
+  /** Deals the outages' costs into bins in turn. `outages` are in order of time, and so the same for every policy. */
+  binned(outages: Iterable<number>): Evidence['costs'] {
+    const binsOf = (costs: ReadonlyMap<number, number>): number[] => {
+      const bins: number[] = [];
+      for (const [at, outage] of [...outages].entries()) {
+        const bin = at % labLimits.costBinsMax;
+        bins[bin] = (bins[bin] ?? 0) + (costs.get(outage) ?? 0);
+      }
+      return bins;
+    };
+    return Object.fromEntries([...this.#costs].map(([metric, costs]) => [metric, binsOf(costs)]));
   }
 }

@@ -25,14 +25,14 @@ export class FailureHistory implements LabView {
   };
 
   /** Adds the outages that began before the run. Those that overlap count as one. */
-  recall(outages: readonly Outage[]): void {
-    const earlier = outages.filter(({ fromMs }) => fromMs < 0).sort((a, b) => a.fromMs - b.fromMs);
+  recall(outages: readonly Outage[], startMs: number): void {
+    const earlier = outages.filter(({ fromMs }) => fromMs < startMs).sort((a, b) => a.fromMs - b.fromMs);
     for (const { node, fromMs, untilMs } of earlier) {
       const own = this.#listOf(node);
       const last = own.at(-1);
       const overlapped = last !== undefined && fromMs < (last.endMs ?? Infinity) ? own.pop() : undefined;
       const endMs = overlapped === undefined ? untilMs : Math.max(untilMs, overlapped.endMs ?? Infinity);
-      own.push({ startMs: overlapped?.startMs ?? fromMs, endMs: endMs > 0 ? null : endMs });
+      own.push({ startMs: overlapped?.startMs ?? fromMs, endMs: endMs > startMs ? null : endMs });
     }
   }
 

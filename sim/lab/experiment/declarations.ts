@@ -9,16 +9,17 @@ import type { Resource } from '../model/use.ts';
 
 type Sizing = NonNullable<PolicySpec['requests']>;
 
-export function redeclare<T extends { readonly template: Template }>(
-  replicas: readonly T[],
-  { requests, priorities = true }: PolicySpec,
-): readonly T[] {
-  if (requests === undefined && priorities) return replicas;
+/** Returns a function that rewrites replicas. Those that shared a template still do, also across its calls. */
+export function redeclarer({
+  requests,
+  priorities = true,
+}: PolicySpec): <T extends { readonly template: Template }>(replicas: readonly T[]) => readonly T[] {
+  if (requests === undefined && priorities) return (replicas) => replicas;
   const changed = memoize((template: Template): Template => {
     const sized = requests === undefined ? template : resized(template, requests);
     return priorities ? sized : { ...sized, spec: { ...sized.spec, priority: 0 } };
   });
-  return replicas.map((replica) => ({ ...replica, template: changed(replica.template) }));
+  return (replicas) => replicas.map((replica) => ({ ...replica, template: changed(replica.template) }));
 }
 
 function resized(template: Template, sizing: Sizing): Template {

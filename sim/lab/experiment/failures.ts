@@ -4,17 +4,16 @@ import { evictionPaces } from '../../../actors/leader/node/eviction-rules.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
 import { labelOf } from '../../../cluster/objects/selector.ts';
 import { BadInput } from '../../world/artefact.ts';
-import { expandFaults, targetError, targetNodes } from '../../scenario/file/faults.ts';
+import { expandFaults, isDrawnTarget, targetError, targetNodes } from '../../scenario/file/faults.ts';
 import type { FaultRule } from '../../scenario/file/faults.ts';
 import { zoneOf } from '../../scenario/file/nodes.ts';
 import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { printable } from '../../scenario/output/table.ts';
-import { randomFor } from '../model/distribution.ts';
-import type { Distribution } from '../model/distribution.ts';
+import { isFixed, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
 import { isSlow, outageActions } from '../model/types.ts';
-import type { Drain, Outage, OutageAction } from '../model/types.ts';
+import type { Drain, Outage, OutageAction, Span } from '../model/types.ts';
 import { parseInfiniteHbd, replayServers, spanMsOf } from '../traces/infinitehbd.ts';
 import type { ServerFaults } from '../traces/infinitehbd.ts';
 import { extentOf, lanlFailures, replayLanl } from '../traces/lanl.ts';
@@ -23,7 +22,7 @@ import { eventsOn, readSacctmgr } from '../traces/logs/sacctmgr.ts';
 import type { NodeEvent } from '../traces/logs/sacctmgr.ts';
 import { readOutages } from '../traces/plain/outages.ts';
 import type { OutageRow } from '../traces/plain/outages.ts';
-import { shareCovered } from './played.ts';
+import { extentMsOf, shareCovered } from './played.ts';
 import { domainsOf, loadRule, randomOutages } from './random-failures.ts';
 import { checkReplay, replayed } from './replay.ts';
 import type { Replay } from './replay.ts';
@@ -134,6 +133,17 @@ export function traceShareOf(failures: Failures, seed: number, durationMs: numbe
   return shareCovered(events ?? replayed(listed, replay, seed, durationMs), endMs);
 }
 
+/**
+ * When the study's record of outages ends. Beyond that a task would meet no failures, which favours the policy that
+ * takes risks. A file that leaves most of the window calm is a list of incidents, not a record.
+ */
+export function recordEndMsOf(failures: Failures, seed: number, durationMs: number): number {
+  const { listed = [], replay = {}, events, servers } = failures;
+  if (servers !== undefined) return Math.max(durationMs, extentMsOf(servers.faults).lastMs);
+  if ((traceShareOf(failures, seed, durationMs, durationMs) ?? 0) < labLimits.traceShareMin) return Infinity;
+  return Math.max(durationMs, extentMsOf(events ?? replayed(listed, replay, seed, durationMs)).lastMs);
+}
+
 function noteEvents({ events: all = [] }: Failures, nodes: Nodes, section: Section): void {
   const { events, areRenamed } = eventsOn(all, nodes);
   const late = events.filter(({ fromMs }) => fromMs >= section.durationMs).length;
@@ -148,18 +158,12 @@ function noteEvents({ events: all = [] }: Failures, nodes: Nodes, section: Secti
 export const drainsOf = ({ events = [] }: Failures, nodes: Nodes): Drain[] =>
   eventsOn(events, nodes).events.filter(({ isDown }) => !isDown);
 
-function effectOfNewNodes({ shape, sigma, measured }: Distribution): string {
-  if ((sigma ?? measured) !== undefined) return 'they fail at another rate at first than in the long run';
-  if (shape === Infinity) return 'with a fixed uptime none fails before it has passed';
-  return `they fail ${shape < 1 ? 'more' : 'less'} often at first than in the long run`;
-}
-
-const newNodesNote = (uptime: Distribution): string =>
-  `All nodes are new at time 0, so ${effectOfNewNodes(uptime)}. Give the rule "ages: random", or "ages: new" to keep this.`;
+const newNodesNote =
+  'All nodes are new at time 0, so with a fixed uptime none fails before it has passed. Give the rule "ages: random", or "ages: new" to keep this.';
 
 function checkRandom({ random, servers: trace }: Failures, nodes: Nodes, section: Section): void {
   for (const [i, rule] of random.entries()) {
-    if (rule.ages === undefined && rule.uptime.shape !== 1) section.note(newNodesNote(rule.uptime));
+    if (rule.ages === undefined && isFixed(rule.uptime)) section.note(newNodesNote);
     checkDomain(section, ['random', i, 'domain'], rule.domain, nodes);
     if (domainsOf(rule, nodes).length === 0)
       throw mistake(section, ['random', i, 'nodeSelector'], 'it matches no node');
@@ -191,10 +195,10 @@ const otherSpelling = (target: string): string =>
   /^\w+ \d+$/.test(target) ? `${target}.0` : target.replace(/^(\w+ \d+)[.,]0$/, '$1');
 
 export const isRandom = ({ faults, random, traced, servers, replay }: Failures): boolean =>
-  servers !== undefined ||
-  replay?.from === 'random' ||
-  random.length + traced.length > 0 ||
-  faults.some(({ everyMs, forMsMax }) => (everyMs ?? forMsMax) !== undefined);
+  servers !== undefined || replay?.from === 'random' || random.length + traced.length > 0 || faults.some(isDrawn);
+
+export const isDrawn = ({ everyMs, forMsMax, targets }: FaultRule): boolean =>
+  (everyMs ?? forMsMax) !== undefined || targets.some(isDrawnTarget);
 
 /**
  * Whether two overlapping random outages can take down enough nodes to slow or stop evictions, or to make a loss of
@@ -218,9 +222,17 @@ export function canHalt(
     .some((pace) => pace !== 'normal');
 }
 
-export function drawOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Outage[] {
+/** Files also give the outages from before the span, which are the nodes' history. A later span has only its own. */
+export function drawOutages(
+  failures: Failures,
+  nodes: Nodes,
+  seed: number,
+  durationMs: number,
+  span: Span = { fromMs: 0, untilMs: durationMs },
+): Outage[] {
   const outages: Outage[] = [];
-  for (const outage of allOutages(failures, nodes, seed, durationMs)) {
+  for (const outage of allOutages(failures, nodes, seed, durationMs, span)) {
+    if (outage.fromMs >= span.untilMs || (span.fromMs > 0 && outage.fromMs < span.fromMs)) continue;
     if (outages.push(outage) <= labLimits.outagesMax) continue;
     throw new BadInput(
       `more than ${labLimits.outagesMax} node outages; choose a longer uptime or repeat, or a shorter duration`,
@@ -229,7 +241,13 @@ export function drawOutages(failures: Failures, nodes: Nodes, seed: number, dura
   return outages;
 }
 
-function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs: number): Generator<Outage> {
+function* allOutages(
+  failures: Failures,
+  nodes: Nodes,
+  seed: number,
+  durationMs: number,
+  span: Span,
+): Generator<Outage> {
   const takeDown = (some: Nodes, fromMs: number, untilMs: number, how: Partial<Outage>): Outage[] =>
     some.map(({ name }) => ({ node: name, fromMs, untilMs, ...how }));
   const known = nodesByTarget(nodes);
@@ -239,15 +257,16 @@ function* allOutages(failures: Failures, nodes: Nodes, seed: number, durationMs:
     failures.replay ?? {},
     seed,
     durationMs,
+    span,
   ))
     yield* takeDown(nodesOf(target), fromMs, untilMs, how);
-  for (const { action, by, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, durationMs)) {
+  for (const { action, by, targets, atMs, forMs } of expandFaults(failures.faults, nodes, seed, span.untilMs)) {
     const how: Partial<Outage> = by ? { action: 'slow', factor: by.slowdown } : { action: action as OutageAction };
     for (const target of targets) yield* takeDown(nodesOf(target), atMs, atMs + (forMs ?? Infinity), how);
   }
-  for (const [i, rule] of failures.random.entries()) yield* randomOutages(rule, i, nodes, seed, durationMs);
+  for (const [i, rule] of failures.random.entries()) yield* randomOutages(rule, i, nodes, seed, span);
   yield* eventsOn(failures.events ?? [], nodes).events.filter(({ isDown }) => isDown);
   const names = nodes.map(({ name }) => name);
   if (failures.servers !== undefined) yield* replayServers(failures.servers, names, randomFor(seed, 'servers'));
-  if (failures.traced.length > 0) yield* replayLanl(failures.traced, names, durationMs, randomFor(seed, 'trace'));
+  if (failures.traced.length > 0) yield* replayLanl(failures.traced, names, durationMs, randomFor(seed, 'trace'), span);
 }

@@ -1,10 +1,13 @@
 // Checks that a study's gangs and queues make sense with its clusters and workloads.
 
+import { dirname } from 'node:path';
 import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { printable } from '../../scenario/output/table.ts';
 import type { PolicySpec } from '../model/schema.ts';
 import { backfills, preemptsByRank, withinLabel } from '../model/types.ts';
 import type { GangShape } from '../model/types.ts';
+import type { Experiment } from './load.ts';
+import { CodeInspector } from './own-code.ts';
 import { mistake } from './section.ts';
 import type { Section } from './section.ts';
 import type { Workload } from './workload.ts';
@@ -30,6 +33,20 @@ export function checkGangs(workload: Workload, clusters: readonly (readonly Scen
     const advice = 'give each cluster "rackSize", or its nodes "zones" or "labels"';
     throw mistake(section, [], `a gang must lie within one ${printable(within)}, but no node has one; ${advice}`);
   }
+}
+
+/** The first policy, in any variant of a study, that would turn plain tasks into gangs of one. */
+export function policyThatQueuesGangs(variants: readonly Experiment[]): string | undefined {
+  const isPlain = ({ gang, hasLimit }: TaskWithWork): boolean => gang === undefined && !hasLimit;
+  const workloads = variants.flatMap((each) => [...each.workloads.values()]);
+  const [first] = variants;
+  if (first === undefined || !workloads.some((each) => tasksWithWork(each).some(isPlain))) return undefined;
+  const inspector = new CodeInspector(dirname(first.file), first.file);
+  return variants
+    .flatMap(({ spec }) => Object.entries(spec.policies))
+    .find(
+      ([, { queue, spares, scheduler }]) => (queue ?? spares) !== undefined || inspector.decidesOnTasks(scheduler),
+    )?.[0];
 }
 
 export function noteHarmlessSlowness(workloads: ReadonlyMap<string, Workload>, section: Section): void {

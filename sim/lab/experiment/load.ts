@@ -28,10 +28,11 @@ import { alibaba2018Nodes, openbNodes } from '../traces/nodes.ts';
 import { readNodes } from '../traces/plain/nodes.ts';
 import { checkFailures, loadFailures, maySlow } from './failures.ts';
 import type { Failures } from './failures.ts';
-import { checkGangs, checkQueue, noteHarmlessSlowness, noteRevealedWork } from './gangs.ts';
+import { checkGangs, checkQueue, noteHarmlessSlowness, noteRevealedWork, policyThatQueuesGangs } from './gangs.ts';
 import { checkDomain, mistake } from './section.ts';
 import type { Section } from './section.ts';
 import { numberOf, sweepNotes, sweptSpec } from './sweep.ts';
+import { unsettledNote, warmUpFor } from './warm-up.ts';
 import { checkWindows } from './windows.ts';
 import { loadWorkload, templatesOf } from './workload.ts';
 import type { Workload } from './workload.ts';
@@ -50,6 +51,8 @@ export interface Experiment {
   /** What a reader of the results must know about the inputs. */
   readonly notes: readonly string[];
   readonly runs: readonly Run[];
+  /** Some policy needs the queue of gangs, so all run their tasks in it. It treats outages and preemption differently. */
+  readonly queuesGangs?: boolean;
   /** With a sweep: what each of the runs' policies, named `POLICY@VALUE`, stands for. */
   readonly points?: ReadonlyMap<string, SweepPoint>;
 }
@@ -91,6 +94,21 @@ export const namesScenario = (raw: unknown): boolean => typeof raw === 'object' 
 
 /** Traces are looked for in `dataDir`, and all other files beside the experiment. Throws `BadInput`. */
 export function loadExperiment(file: string, dataDir = dirname(file)): Experiment {
+  const experiment = loadVariants(file, dataDir);
+  const variants = [...new Set([...(experiment.points?.values() ?? [{ experiment }])].map((each) => each.experiment))];
+  const policy = policyThatQueuesGangs(variants);
+  if (policy === undefined) return experiment;
+  const note = `The policy ${policy} needs the queue of gangs, so every policy runs its tasks as gangs of one. They lose their unsaved work in any outage.`;
+  const isAlone = variants.length === 1 && Object.keys(experiment.spec.policies).length === 1;
+  return {
+    ...experiment,
+    queuesGangs: true,
+    notes: isAlone ? experiment.notes : [...experiment.notes, note],
+    runs: experiment.runs.map((run) => ({ ...run, id: sha256(`${run.id} gangs`).slice(0, 20) })),
+  };
+}
+
+function loadVariants(file: string, dataDir: string): Experiment {
   const { value: raw, locate } = readChecked(file, z.unknown());
   if (namesScenario(raw)) throw new BadInput(`${locate(['scenario'])}: this command takes no study of a scenario`);
   const spec = check(raw, experimentSchema, locate);
@@ -199,6 +217,10 @@ function build(
   if (failures.values().some(maySlow)) noteHarmlessSlowness(workloads, sectionAt());
   for (const [name, each] of workloads) {
     checkGangs(each, [...clusters.values()], sectionAt('workloads', name));
+    for (const [cluster, nodes] of clusters) {
+      const warmUp = warmUpFor(each, nodes, spec.duration);
+      if (!warmUp.settles) notes.add(unsettledNote(warmUp, name, cluster));
+    }
     checkWindows(each, spec.seeds, sectionAt('workloads', name));
     const hasTasks = each.tasks.length > 0 || each.traced.some(({ template }) => template.service === null);
     if (spec.stopWhenDone && (!hasTasks || each.fill !== undefined)) {

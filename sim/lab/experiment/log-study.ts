@@ -178,8 +178,20 @@ function uniformCluster({ jobs, size }: JobLog, file: string, flags: LogFlags): 
     );
   }
   const resources = gpus === 0 ? '' : `, resources: {${gpuResource}: ${gpus}}`;
-  const line = `nodes: [{count: ${nodes}, cpu: ${cores}, pods: ${Math.max(110, cores)}${resources}}]`;
+  const memoryMi = nodeMemoryMi(jobs, nodes, cores);
+  if (memoryMi > 0)
+    notes.push(`Each node gets the memory that the jobs need, ${memoryMi}Mi. Edit the study if they have more.`);
+  const memory = memoryMi === 0 ? '' : `, memory: ${memoryMi}Mi`;
+  const line = `nodes: [{count: ${nodes}, cpu: ${cores}${memory}, pods: ${Math.max(110, cores)}${resources}}]`;
   return { line, cpuMilli: 1000 * cores * nodes, gpus: gpus * nodes, notes };
+}
+
+/** Enough for any one job, even where its pods have to share nodes, and for all that ran at once. */
+function nodeMemoryMi(jobs: readonly LoggedJob[], nodes: number, cores: number): number {
+  const podsPerNode = ({ pods, cpuMilli }: LoggedJob): number =>
+    Math.min(Math.ceil(pods / nodes), Math.max(1, Math.floor((1000 * cores) / cpuMilli)));
+  const forOne = greatest(jobs, (job) => (job.memoryMi ?? 0) * podsPerNode(job));
+  return Math.ceil(Math.max(forOne, peakUse(jobs, (job) => job.pods * (job.memoryMi ?? 0)) / nodes));
 }
 
 /** When the last job would end if all ran in order on one pool of cores and GPUs, with time to run the longest again. */

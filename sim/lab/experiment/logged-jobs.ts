@@ -20,12 +20,19 @@ export function gangsOf(jobs: readonly LoggedJob[], spec: WorkloadSpec, files: L
   const attempts = attemptsOf(jobs);
   if (attempts.length < jobs.length) files.note(rerunsNote(jobs.length - attempts.length, joinAttempts));
   return (joinAttempts ? attempts : jobs.map((job) => [job])).map((runs) => {
-    const { name, runMs, limitMs, pods, hasNodes, cpuMilli, gpus, labels } = runs.at(-1) as LoggedJob;
+    const { name, runMs, limitMs, pods, hasNodes, cpuMilli, memoryMi = 0, gpus, labels } = runs.at(-1) as LoggedJob;
     const layout = hasNodes && pods > 1 ? 'apart' : 'packed';
-    const key = JSON.stringify([cpuMilli, gpus, labels, layout]);
-    const settings = { cpu: `${cpuMilli}m`, memory: '0', gpu: gpus, nodeSelector: {}, labels, toleration: 0 };
+    const key = JSON.stringify([cpuMilli, memoryMi, gpus, labels, layout]);
+    const settings = {
+      cpu: `${cpuMilli}m`,
+      memory: `${memoryMi}Mi`,
+      gpu: gpus,
+      nodeSelector: {},
+      labels,
+      toleration: 0,
+    };
     const template = templates.get(key) ?? { ...templateFor(settings, null, 'task'), layout };
-    const gang = shapes.get(pods) ?? { size: pods, hold: 0, mustFit: true };
+    const gang = shapes.get(pods) ?? { size: pods, hold: 0 };
     templates.set(key, template);
     shapes.set(pods, gang);
     return {

@@ -1,9 +1,7 @@
 // Describes what a seed made of the workload and the failures, so that the report can warn of too little variety.
 
 import { hash32, hashText } from '../../../cluster/random.ts';
-import type { Outage, Replica } from '../model/types.ts';
-
-export type Span = Pick<Outage, 'fromMs' | 'untilMs'>;
+import type { Outage, Replica, Span } from '../model/types.ts';
 
 export function digestOf(replicas: readonly Replica[], outages: readonly Outage[]): number {
   let digest = 0;

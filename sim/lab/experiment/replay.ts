@@ -2,6 +2,7 @@
 
 import type { OutagesSource } from '../model/csv-source.ts';
 import { randomFor, uniform } from '../model/distribution.ts';
+import type { Span } from '../model/types.ts';
 import type { OutageRow } from '../traces/plain/outages.ts';
 import { extentMsOf } from './played.ts';
 import { mistake } from './section.ts';
@@ -38,12 +39,13 @@ export function checkReplay(rows: readonly OutageRow[], source: OutagesSource, s
   if (late > 0) section.note(`${late} of the ${rows.length} outages in ${file} begin after the run ends.`);
 }
 
-/** Yields the rows on the run's clock. Those from before the run have negative times. */
+/** Yields the rows on the run's clock. Those from before the run have negative times. Repeats fill the span. */
 export function* replayed(
   rows: readonly OutageRow[],
   { repeat, from = 0, originMs = 0 }: Replay,
   seed: number,
   durationMs: number,
+  span: Span = { fromMs: 0, untilMs: durationMs },
 ): Generator<OutageRow> {
   const randomMsMax = repeat ?? extentMsOf(rows).lastMs - durationMs;
   const startMs = originMs + (from === 'random' ? Math.floor(uniform(randomFor(seed, 'from')) * randomMsMax) : from);
@@ -56,9 +58,14 @@ export function* replayed(
   const repeated = rows.filter(({ fromMs }) => fromMs >= 0);
   if (repeat === undefined || repeated.length === 0) return;
   // Without the outages that reach over from the period before, a random start would favour healthy nodes.
-  const overhanging = from === 'random' ? repeated.filter(({ untilMs }) => untilMs > repeat + startMs) : [];
-  for (const row of overhanging) yield shifted(row, -repeat - startMs);
-  for (let byMs = repeat - startMs; byMs < durationMs; byMs += repeat) {
+  // A warm-up needs the earlier periods too.
+  if (from === 'random' || span.fromMs < 0) {
+    const { lastMs } = extentMsOf(repeated);
+    for (let byMs = -repeat - startMs; lastMs + byMs > span.fromMs; byMs -= repeat) {
+      for (const row of repeated) if (row.untilMs + byMs > span.fromMs) yield shifted(row, byMs);
+    }
+  }
+  for (let byMs = repeat - startMs; byMs < span.untilMs; byMs += repeat) {
     for (const row of repeated) yield shifted(row, byMs);
   }
 }

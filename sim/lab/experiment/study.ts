@@ -15,8 +15,11 @@ import { scenarioStudySchema } from '../model/schema.ts';
 import { version } from '../model/version.ts';
 import { caseTitle } from '../results/compare.ts';
 import type { Run } from '../results/compare.ts';
+import { isDrawn } from './failures.ts';
 import { loadExperiment, namesScenario, policyFiles } from './load.ts';
 import type { Experiment, SweepPoint } from './load.ts';
+import { CodeInspector } from './own-code.ts';
+import type { OwnCode } from './own-code.ts';
 import { dotted, numberOf, withValue } from './sweep.ts';
 
 export interface ScenarioStudy extends Pick<
@@ -27,6 +30,10 @@ export interface ScenarioStudy extends Pick<
   readonly points?: ReadonlyMap<string, Omit<SweepPoint, 'experiment'>>;
   /** By the id of the run. */
   readonly scenarios: ReadonlyMap<string, ScenarioInput>;
+  /** For the runs that have a policy, a controller or a program of the user's. */
+  readonly code: ReadonlyMap<string, OwnCode>;
+  /** The ids of the runs whose faults the seed draws. */
+  readonly drawingFaults: ReadonlySet<string>;
 }
 
 export type Study = Experiment | ScenarioStudy;
@@ -57,6 +64,8 @@ export async function loadStudy(file: string, dataDir?: string): Promise<Study> 
 
   const runs: Run[] = [];
   const scenarios = new Map<string, ScenarioInput>();
+  const code = new Map<string, OwnCode>();
+  const drawingFaults = new Set<string>();
   const cells = axes.reduce<(typeof policies)[]>(
     (all, axis) => all.flatMap((cell) => axis.map((one) => [...cell, one])),
     [[]],
@@ -66,11 +75,13 @@ export async function loadStudy(file: string, dataDir?: string): Promise<Study> 
     const names = { cluster, workload, failures, policy };
     try {
       const scenario = cell.flatMap(([, fields]) => Object.entries(fields)).reduce(withField, base);
-      const hash = await contentHash(scenario);
+      const { hash, own, drawsFaults } = await inspect(scenario, file);
       for (const seed of seeds) {
         const id = sha256(JSON.stringify([version, hash, names, seed])).slice(0, 20);
         runs.push({ ...names, id, seed });
         scenarios.set(id, scenario);
+        if (own !== undefined) code.set(id, own);
+        if (drawsFaults) drawingFaults.add(id);
       }
     } catch (error) {
       if (!(error instanceof BadInput)) throw error;
@@ -86,6 +97,8 @@ export async function loadStudy(file: string, dataDir?: string): Promise<Study> 
     notes: [],
     runs,
     scenarios,
+    code,
+    drawingFaults,
     ...(sweep && { points }),
   };
 }
@@ -99,14 +112,24 @@ function withField(scenario: ScenarioInput, [path, value]: readonly [string, unk
   }
 }
 
-/** Covers the files that the scenario names, so that editing one repeats its runs. */
-async function contentHash(input: ScenarioInput): Promise<string> {
+/** The hash covers the files that the scenario names, so that editing one repeats its runs. */
+async function inspect(
+  input: ScenarioInput,
+  studyFile: string,
+): Promise<{ hash: string; own: OwnCode | undefined; drawsFaults: boolean }> {
   const { baseDir, ...scenario } = await loadScenario(input);
   const modules = (input.controllers ?? []).flatMap((each) =>
     'module' in each && typeof each.module === 'string' ? resolve(baseDir, each.module) : [],
   );
   const files = [...modules, ...policyFiles({ scheduler: scenario.scheduler ?? 'default' }, baseDir)];
-  return sha256(
+  const hash = sha256(
     JSON.stringify([{ ...scenario, controllers: input.controllers }, files.map((path) => sha256(readFileSync(path)))]),
   );
+  const inspector = new CodeInspector(baseDir, studyFile);
+  const programs = scenario.images.flatMap(({ program, executable }) => program ?? executable ?? []);
+  const hasMoreCode = programs.length + scenario.controllers.length > 0 || scenario.operator !== undefined;
+  const own = hasMoreCode
+    ? inspector.untracedCode([...files, ...programs])
+    : inspector.codeOf(scenario.scheduler ?? 'default');
+  return { hash, own, drawsFaults: scenario.chaos !== undefined || scenario.faults.some(isDrawn) };
 }

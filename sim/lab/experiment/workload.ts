@@ -1,12 +1,13 @@
 // Turns a workload's services, tasks, manifests and trace into replicas.
 
+import { present } from '../../../cluster/assert.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { collectManifests } from '../../scenario/file/manifests.ts';
 import { drawMs, randomFor, uniform } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
-import type { Replica, Template, Work } from '../model/types.ts';
+import type { Replica, Span, Template, Work } from '../model/types.ts';
 import { withMeasured } from '../traces/plain/measured.ts';
 import { readPods } from '../traces/plain/pods.ts';
 import type { PodRow } from '../traces/plain/pods.ts';
@@ -28,7 +29,7 @@ export interface Workload extends Pick<WorkloadSpec, 'fill' | 'sample' | 'window
   readonly tasks: readonly TaskKind[];
 }
 
-type TaskKind = WorkloadSpec['tasks'][number] & { readonly name: string; readonly template: Template };
+export type TaskKind = WorkloadSpec['tasks'][number] & { readonly name: string; readonly template: Template };
 
 const tooMany = `a workload may have at most ${labLimits.replicasMax} replicas`;
 
@@ -187,30 +188,53 @@ function workOf({ checkpoint, gang, timeLimit, requeue }: TaskKind, ms: number, 
 }
 
 export function drawReplicas(workload: Workload, seed: number, durationMs: number): Replica[] {
-  const { groups, tasks, sample } = workload;
+  const { groups, sample } = workload;
   const replicas = sampleGroups(groups, sample, seed)
     .flatMap(({ template, replicas: length }) =>
       Array.from({ length }, (): Replica => ({ template, fromMs: 0, untilMs: Infinity })),
     )
     .concat(tracedFor(workload, seed));
+  return addDrawnTasks(replicas, workload, seed, { fromMs: 0, untilMs: durationMs });
+}
+
+/** The drawn tasks that arrive in a span before or after the window. */
+export const drawTasks = (workload: Workload, seed: number, span: Span): Replica[] =>
+  addDrawnTasks([], workload, seed, span);
+
+export const isEndless = ({ every, count }: TaskKind): boolean => every !== undefined && count === undefined;
+
+function addDrawnTasks(replicas: Replica[], { tasks }: Workload, seed: number, span: Span): Replica[] {
+  const isEarlier = span.fromMs < 0;
   for (const [i, task] of tasks.entries()) {
-    const { name, template, every, count = Infinity, work } = task;
-    const random = randomFor(seed, `tasks ${i}`);
-    const limits = randomFor(seed, `time limits ${i}`);
-    const gapMs = (): number => (every === undefined ? 0 : drawMs(every, random));
-    for (let n = 0, fromMs = gapMs(); n < count && fromMs < durationMs; n++, fromMs += gapMs()) {
-      if (replicas.length >= labLimits.replicasMax) {
-        throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
-      }
+    if (isEarlier && !isEndless(task)) continue;
+    const { name, template, work } = task;
+    const random = randomFor(seed, `${isEarlier ? 'earlier ' : ''}tasks ${i}`);
+    const limits = randomFor(seed, `${isEarlier ? 'earlier ' : ''}time limits ${i}`);
+    for (const fromMs of (isEarlier ? earlierArrivals : arrivals)(task, span, random)) {
       const untilMs = task.for === undefined ? Infinity : fromMs + drawMs(task.for, random);
-      replicas.push({
+      const replica = {
         name,
         template,
         fromMs,
         untilMs,
         ...(work && { work: workOf(task, drawMs(work, random), limits) }),
-      });
+      };
+      if (fromMs >= span.fromMs && replicas.push(replica) > labLimits.replicasMax) {
+        throw new BadInput(`tasks[${i}]: ${tooMany}; choose a longer "every"`);
+      }
     }
   }
   return replicas;
+}
+
+/** From time 0 until the span ends. */
+function* arrivals({ every, count = Infinity }: TaskKind, { untilMs }: Span, random: Random): Generator<number> {
+  const gapMs = (): number => (every === undefined ? 0 : drawMs(every, random));
+  for (let n = 0, atMs = gapMs(); n < count && atMs < untilMs; n++, atMs += gapMs()) yield atMs;
+}
+
+/** Backwards from time 0. The window's first gap follows an arrival, except in a Poisson stream, which has no memory. */
+function* earlierArrivals({ every }: TaskKind, { fromMs }: Span, random: Random): Generator<number> {
+  const gap = present(every, 'the time between the arrivals of a stream');
+  for (let atMs = gap.shape === 1 ? -drawMs(gap, random) : -1; atMs >= fromMs; atMs -= drawMs(gap, random)) yield atMs;
 }

@@ -7,15 +7,16 @@ import { lowerBound } from '../../../cluster/state/order.ts';
 import { normal, uniform } from './distribution.ts';
 import type { Distribution } from './distribution.ts';
 
-/** Whether it is down at a random moment, and how much longer it stays as it is. */
+/** Whether it is down at a random moment, for how long it has been as it is, and how much longer it stays so. */
 export function drawState(
   uptime: Distribution,
   downtime: Distribution,
   random: Random,
-): { isDown: boolean; leftMs: number } {
+): { isDown: boolean; ageMs: number; leftMs: number } {
   const isDown = uniform(random) * (meanMs(uptime) + meanMs(downtime)) < meanMs(downtime);
   const periodMs = drawByLength(isDown ? downtime : uptime, random);
-  return { isDown, leftMs: Math.ceil(periodMs * uniform(random)) };
+  const share = uniform(random);
+  return { isDown, ageMs: Math.ceil(periodMs * (1 - share)), leftMs: Math.ceil(periodMs * share) };
 }
 
 /** Draws a period with a chance proportional to its length. */

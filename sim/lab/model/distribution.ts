@@ -62,6 +62,9 @@ export const distribution = z.union([fixed, drawn], expected).transform((given):
   return { scaleMs: 1, shape: Infinity, measured: { source, values: [] } };
 });
 
+export const isFixed = ({ shape, sigma, measured }: Distribution): boolean =>
+  shape === Infinity && (sigma ?? measured) === undefined;
+
 /** At least 1 ms. */
 export function drawMs({ scaleMs, shape, sigma, measured }: Distribution, random: Random): number {
   if (measured !== undefined)

@@ -36,6 +36,12 @@ export const labLimits = {
   fgdStatesMax: 20_000,
   /** How much a thread's heap may grow before the thread is replaced. Node never frees a module that it has imported. */
   threadGrowthBytesMax: 128 * 2 ** 20,
+  /** A run follows its tasks until this many times its duration has passed, and warms up for at most as long. */
+  durationsMax: 10,
+  /** A file of outages that spans less of the run probably ends early, or has the wrong unit or origin. */
+  traceShareMin: 0.5,
+  /** A run's result keeps this many sums of its outages' costs. Two seeds then have enough for a verdict. */
+  costBinsMax: 32,
   /** Points of a run's curve. */
   curvePoints: 130,
   /** Bytes of the files sent with a Job: a ConfigMap holds 1 MiB. */

@@ -25,7 +25,7 @@ export const metrics = {
   plannedMoves: { title: 'Pods moved or stopped by a plan', unit: 'pods', better: 'lower' },
   tasksCompleted: { title: 'Tasks completed', unit: '%', better: 'higher' },
   waitingTime: { title: 'Time from arrival to first start', unit: 's', better: 'lower' },
-  completionTime: { title: 'Time from arrival to completion, of completed tasks', unit: 's', better: 'lower' },
+  completionTime: { title: 'Time from arrival to completion', unit: 's', better: 'lower' },
   workLost: { title: 'Running time lost to interruptions', unit: '%', better: 'lower' },
   cpuUsed: { title: 'CPU used', unit: '%', better: 'higher' },
   memoryUsed: { title: 'Memory used', unit: '%', better: 'higher' },
@@ -44,12 +44,8 @@ export const metrics = {
   timeIdle: { title: 'Cluster time idle or down', unit: '%', better: 'lower' },
   nodesDown: { title: 'Nodes down on average', unit: '%', better: 'lower' },
   nodesDownMax: { title: 'Most nodes down at once', unit: 'nodes', better: 'lower' },
-  boundedSlowdown: { title: 'Bounded slowdown of completed tasks', unit: 'times', better: 'lower' },
-  boundedSlowdownP95: {
-    title: '95th percentile of the bounded slowdown of completed tasks',
-    unit: 'times',
-    better: 'lower',
-  },
+  boundedSlowdown: { title: 'Bounded slowdown', unit: 'times', better: 'lower' },
+  boundedSlowdownP95: { title: '95th percentile of the bounded slowdown', unit: 'times', better: 'lower' },
   waitingTimeP50: { title: "Median of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeP95: { title: "95th percentile of the tasks' waits", unit: 's', better: 'lower' },
   waitingTimeMax: { title: 'Longest wait of a task', unit: 's', better: 'lower' },
@@ -63,11 +59,38 @@ export type MetricName = keyof typeof metrics;
 
 export const metricNames = Object.keys(metrics) as MetricName[];
 
+export const waitMetrics: readonly MetricName[] = ['waitingTime', 'waitingTimeP50', 'waitingTimeP95', 'waitingTimeMax'];
+
+/** These are unknown unless every task completed. */
+export const completionMetrics: readonly MetricName[] = [
+  'completionTime',
+  'boundedSlowdown',
+  'boundedSlowdownP95',
+  'makespan',
+  'utilization',
+];
+
+const taskMetrics: ReadonlySet<MetricName> = new Set([
+  ...waitMetrics,
+  ...completionMetrics,
+  'tasksCompleted',
+  'workLost',
+  'slownessLoss',
+  'ettr',
+  'ettrLargest',
+  'timeBetweenFailures',
+  'failuresLargest',
+  'checkpointInterval',
+]);
+
+/** Whether it is taken over the tasks that arrive in the window, and not over the window's time. */
+export const isOfTasks = (metric: MetricName): boolean => taskMetrics.has(metric);
+
 export interface Measurement {
-  /** Metrics that don't apply to the run are left out. */
+  /** Metrics that don't apply to the run, or that it couldn't find out, are left out. */
   readonly metrics: Partial<Record<MetricName, number>>;
   readonly curve: Curve;
-  /** Only for failures that happen at random times. */
+  /** Only if the study has failures. */
   readonly evidence?: Evidence | undefined;
   readonly played?: Played | undefined;
   readonly warnings?: readonly string[] | undefined;
@@ -84,15 +107,22 @@ export interface Played {
   readonly digest: number;
   /** The share of the run from the first to the last outage of a file that is played once. */
   readonly traceShare?: number | undefined;
+  /** The run could follow its tasks only until the recorded outages ended. */
+  readonly endsWithRecord?: true | undefined;
 }
 
 export interface Evidence {
+  /** Whether the seed draws the outages' times, lengths or nodes. */
+  readonly isRandom: boolean;
   /** Nodes that fail together count as one outage. */
   readonly outages: number;
   /** How often so many nodes were down that evictions stopped. Null unless two overlapping outages can cause that. */
   readonly halts: number | null;
-  /** The sum of the outages' costs, and the sum of their squares. */
-  readonly costs: Partial<Record<MetricName, readonly [number, number]>>;
+  /**
+   * What each outage cost. Beyond `costBinsMax` outages, several share an entry. Under `workLost` it counts the tasks'
+   * pods that an outage stopped or slowed.
+   */
+  readonly costs: Partial<Record<MetricName, readonly number[]>>;
 }
 
 /** All runs of one case have the same labels and x values, unless they have `unitMs`. */

@@ -27,9 +27,9 @@ const taskGroup = z.object({
   sizeClass: z.number().nullable(),
   tasks: z.number(),
   counts: z.record(z.enum(outcomes), z.number()),
-  /** In seconds. */
+  /** In seconds. Unknown unless every task started. */
   wait: spread.optional(),
-  /** Of the completed tasks. */
+  /** Unknown unless every task completed. */
   slowdown: spread.optional(),
 });
 

@@ -31,7 +31,7 @@ export interface Service {
   readonly neverSurges?: boolean;
 }
 
-/** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. */
+/** One pod is wanted from `fromMs` to `untilMs`, and replaced whenever it is evicted. A warm-up has negative times. */
 export interface Replica {
   readonly template: Template;
   readonly fromMs: number;
@@ -73,8 +73,6 @@ export interface GangShape {
   /** In milliseconds: what each restart takes besides start-up and restoring, and the longest wait for replacements. */
   readonly restart?: number | undefined;
   readonly hold?: number | undefined;
-  /** If the gang exceeds the whole cluster, it is rejected on arrival, and so blocks no queue. */
-  readonly mustFit?: boolean;
 }
 
 export const disciplines = ['priority', 'in-order', 'backfill', 'preemptive', 'preemptive-backfill'] as const;
@@ -115,6 +113,8 @@ export interface Outage {
   /** For one drop of a flapping link: when the flapping began. */
   readonly sinceMs?: number;
 }
+
+export type Span = Pick<Outage, 'fromMs' | 'untilMs'>;
 
 /** A time in which a node takes no new pods, but keeps those that it has. */
 export type Drain = Pick<Outage, 'node' | 'fromMs' | 'untilMs'>;

@@ -20,9 +20,13 @@ const waitGapMin = 60;
 const lossGapMin = 1;
 
 const notModelled =
-  "The replay doesn't model memory, partitions, quotas, fair share, priorities, dependencies or reservations, nor users who react to their waits.";
+  "The replay doesn't model partitions, quotas, fair share, priorities, dependencies or reservations, nor users who react to their waits.";
 
-const valuesOf = (runs: Runs, metric: MetricName): number[] => runs.flatMap(({ metrics }) => metrics[metric] ?? []);
+/** None if any run lacks the metric. */
+function valuesOf(runs: Runs, metric: MetricName): number[] {
+  const values = runs.map(({ metrics }) => metrics[metric]);
+  return values.every((value) => value !== undefined) ? values : [];
+}
 
 const areUnlike = (a: number, b: number, gapMin: number): boolean =>
   Math.abs(a - b) > gapMin && Math.max(a, b) > unlikeFactor * Math.min(a, b);
@@ -77,7 +81,7 @@ function sizeWarnings(runs: Runs, logged: Runs): string[] {
   const smallest = Math.min(...classes);
   const largest = Math.max(...classes);
   const waitOf = (some: Runs, wanted: number): number =>
-    meanOf(groupsOf(some).flatMap(({ sizeClass, wait }) => (sizeClass === wanted ? (wait?.mean ?? []) : [])));
+    meanOf(groupsOf(some).flatMap(({ sizeClass, wait }) => (sizeClass === wanted ? (wait?.mean ?? Number.NaN) : [])));
   const ratioOf = (some: Runs): number => (waitOf(some, largest) + waitGapMin) / (waitOf(some, smallest) + waitGapMin);
   const factor = ratioOf(runs) / ratioOf(logged);
   if (!(Math.max(factor, 1 / factor) > unlikeSizesFactor)) return [];

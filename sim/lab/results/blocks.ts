@@ -1,6 +1,8 @@
 // The parts of a study's report, from which both the terminal's text and the page are made.
 
 import { printable, textTable } from '../../scenario/output/table.ts';
+import type { MetricName } from '../model/metrics.ts';
+import type { Plot } from './plots.ts';
 
 export interface Table {
   readonly kind: 'table';
@@ -10,10 +12,14 @@ export interface Table {
   readonly footer?: string | undefined;
 }
 
-export type Block =
+export type Block = (
   | Table
   | { readonly kind: 'heading' | 'remark' | 'warning'; readonly text: string }
-  | { readonly kind: 'plot'; readonly file: string; readonly svg: string };
+  | ({ readonly kind: 'plot'; readonly file: string } & Plot)
+) & {
+  /** The metric, if the block is part of the answer to what the study asks. */
+  readonly answers?: MetricName;
+};
 
 export const table = (title: string, rows: Table['rows'], footer?: string): Table => ({
   kind: 'table',

@@ -1,31 +1,84 @@
-// Warns of results that rest on few outages. An interval only reflects what the runs met: it misses the true mean far
-// more often than it claims if a few outages cause most of the cost, or if a rare and costly one didn't occur.
+// Weighs what a study's runs met. An interval misses the true mean far more often than it claims if a few outages cause
+// most of the cost, or if a rare and costly one didn't occur.
 
 import { plural } from '../../scenario/output/table.ts';
+import { sum } from '../../../cluster/sum.ts';
+import { labLimits } from '../model/limits.ts';
+import { isOfTasks } from '../model/metrics.ts';
 import type { MetricName } from '../model/metrics.ts';
 import type { RunResult } from './compare.ts';
-import { meanOf } from './statistics.ts';
-import { sum } from '../../../cluster/sum.ts';
+import { effectiveCount, meanOf, withoutWindfalls } from './statistics.ts';
+import type { Pair } from './verdict.ts';
 
-/** With fewer, a kind of outage as common as 3 in 100 may be absent (the rule of three). */
-const outagesMin = 100;
 /** The usual least sample for a normal approximation. */
-const effectiveOutagesMin = 30;
+export const outagesMin = 30;
 const haltsMin = 10;
 /** A time divided by n random failures is too long by about 1/n on average. */
 const gangFailuresMin = 20;
-/** A file of outages that spans less of the run probably ends early, or has the wrong unit or origin. */
-const traceShareMin = 0.5;
 /** Seeds that choose among a handful of cases, as with `random zone`, mostly repeat each other. */
 const distinctShareMin = 0.5;
 const fewCasesMax = 10;
 
-/** `policies` holds each policy's runs of one case. `leftOut` names the policies that lack the metric. */
-export function warningsFor(
-  policies: readonly (readonly RunResult[])[],
-  metric: MetricName,
-  leftOut: readonly string[],
-): string[] {
+/** The costs that the runs charge to single outages, by the metrics that they make up. */
+const chargedAs: Partial<Record<MetricName, MetricName>> = {
+  unavailability: 'unavailability',
+  recovery: 'unavailability',
+  downtime: 'downtime',
+  priorityDowntime: 'downtime',
+  podsMoved: 'podsMoved',
+  needlessEvictions: 'needlessEvictions',
+  preemptions: 'preemptions',
+  quorumLost: 'quorumLost',
+};
+
+/** A run gives one sample of these, however many outages it has. */
+const ofEndState: ReadonlySet<MetricName> = new Set(['servicesUp', 'applicationsServed', 'survived']);
+
+const ofClusterTime: ReadonlySet<MetricName> = new Set([
+  'timeUseful',
+  'timeLost',
+  'timeCheckpoints',
+  'timeRestarts',
+  'timeWaiting',
+  'timeIdle',
+  'timeSlow',
+]);
+
+/** How many equally telling outages lie behind a difference. Infinity if it owes nothing to the luck of outages. */
+export function outagesBehind({ metric, runs, baselineRuns, differences }: Omit<Pair, 'policy' | 'baseline'>): number {
+  const both = [...runs, ...baselineRuns];
+  const charged = chargedAs[metric];
+  if (!both.some(({ evidence }) => evidence?.isRandom)) {
+    // The seed may still decide which pods a fixed outage hits.
+    const varies = differences.some((each) => each !== differences[0]);
+    const restsOnOutages = (charged !== undefined || ofEndState.has(metric)) && both.some(({ evidence }) => evidence);
+    if (!varies || !restsOnOutages) return Infinity;
+  }
+  const combined = (name: MetricName, combine: (own: number, other: number) => number): number[] =>
+    runs.flatMap(({ evidence }, seed) => {
+      const own = evidence?.costs[name] ?? [];
+      const other = baselineRuns[seed]?.evidence?.costs[name] ?? [];
+      return Array.from({ length: Math.max(own.length, other.length) }, (_, at) =>
+        combine(own[at] ?? 0, other[at] ?? 0),
+      );
+    });
+  // One more outage that cost the loser dearly is no reason to doubt the result. It does make a lone mean uncertain.
+  const sign = baselineRuns.length > 0 ? Math.sign(meanOf(differences)) : 0;
+  const telling = (values: readonly number[]): number =>
+    Math.max(effectiveCount(values), effectiveCount(withoutWindfalls(values, sign)));
+  if (ofEndState.has(metric)) return Math.round(telling(differences));
+  // One outage delays many tasks in ways that can't be traced, so every outage counts that hit a task.
+  if (isOfTasks(metric) || ofClusterTime.has(metric)) return Math.round(effectiveCount(combined('workLost', Math.max)));
+  const traced = charged === undefined ? 0 : telling(combined(charged, (own, other) => own - other));
+  if (traced > 0) return Math.round(traced);
+  const outages = Math.max(
+    ...[runs, baselineRuns].map((own) => sum(own.map(({ evidence }) => evidence?.outages ?? 0))),
+  );
+  return Math.round((outages * telling(differences)) / differences.length);
+}
+
+/** `policies` holds each policy's runs of one case. */
+export function warningsFor(policies: readonly (readonly RunResult[])[], metric: MetricName): string[] {
   const runs = policies.flat();
   const warnings = outageWarnings(policies, metric);
   const withoutQuorum = runs.filter(({ metrics }) => (metrics.quorumLost ?? 0) > 0).length;
@@ -35,14 +88,14 @@ export function warningsFor(
         'See quorumLost in runs.csv, and the setting "voters".',
     );
   }
-  if (metric === 'timeBetweenFailures') warnings.push(...gangFailureWarnings(runs, leftOut));
-  return [...warnings, ...playedWarnings(runs), ...modelWarnings(runs)];
+  if (metric === 'timeBetweenFailures') warnings.push(...gangFailureWarnings(runs));
+  return [...warnings, ...playedWarnings(runs)];
 }
 
 function playedWarnings(runs: readonly RunResult[]): string[] {
   const warnings: string[] = [];
   const shares = runs.flatMap(({ played }) => played?.traceShare ?? []);
-  if (shares.length > 0 && meanOf(shares) < traceShareMin) {
+  if (shares.length > 0 && meanOf(shares) < labLimits.traceShareMin) {
     warnings.push(
       `The file's outages span only ${Number((100 * meanOf(shares)).toPrecision(2))}% of the run, so most of the run has none of them. ` +
         'Shorten the duration, or give a CSV trace "repeat".',
@@ -66,11 +119,8 @@ function playedWarnings(runs: readonly RunResult[]): string[] {
   return warnings;
 }
 
-function gangFailureWarnings(runs: readonly RunResult[], leftOut: readonly string[]): string[] {
+function gangFailureWarnings(runs: readonly RunResult[]): string[] {
   const warnings: string[] = [];
-  if (leftOut.length > 0) {
-    warnings.push(`timeBetweenFailures leaves out ${leftOut.join(', ')}, where some run had no failure. Add time.`);
-  }
   const countOf = ({ metrics }: RunResult): number => metrics.failuresLargest ?? Infinity;
   const poorest = runs.reduce((a, b) => (countOf(b) < countOf(a) ? b : a));
   if (countOf(poorest) < gangFailuresMin) {
@@ -82,42 +132,18 @@ function gangFailureWarnings(runs: readonly RunResult[], leftOut: readonly strin
   return warnings;
 }
 
-/** A task that runs as a gang of one restarts after every outage, while a plain task only pauses in some. */
-function modelWarnings(runs: readonly RunResult[]): string[] {
-  const plain = runs.filter(({ metrics }) => 'tasksCompleted' in metrics && !('ettr' in metrics));
-  if (plain.length === 0 || !runs.some(({ metrics }) => 'ettr' in metrics)) return [];
-  const names = [...new Set(plain.map(({ policy }) => policy))].join(', ');
-  return [
-    'Only some policies run the tasks as gangs of one, which lose work in any outage and are preempted by other rules. ' +
-      `Give ${names} "queue: priority" to compare like with like.`,
-  ];
-}
-
 function outageWarnings(policies: readonly (readonly RunResult[])[], metric: MetricName): string[] {
-  const evidence = policies.map((runs) => runs.flatMap((run) => run.evidence ?? [])).filter(({ length }) => length > 0);
+  const evidence = policies
+    .map((runs) => runs.flatMap((run) => (run.evidence?.isRandom ? run.evidence : [])))
+    .filter(({ length }) => length > 0);
   if (evidence.length === 0) return [];
-  const least = (of: (runs: (typeof evidence)[number]) => number): number => Math.min(...evidence.map(of));
-  const outages = least((runs) => sum(runs.map((run) => run.outages)));
-  if (outages < outagesMin) {
-    return [
-      `These results rest on only ${plural(outages, 'outage')}, so the intervals may be far too narrow. Add seeds or time.`,
-    ];
-  }
-  const warnings: string[] = [],
-    charged = metric === 'recovery' ? 'unavailability' : metric === 'priorityDowntime' ? 'downtime' : metric;
-  // Kish's effective sample size: the number of equally costly outages that would be as informative.
-  const effectiveOf = (runs: readonly RunResult[]): number => {
-    const [total = 0, squares = 0] = [0, 1].map((at) =>
-      sum(runs.map((run) => run.evidence?.costs[charged]?.[at] ?? 0)),
-    );
-    return total === 0 ? Infinity : Math.round(total ** 2 / squares);
-  };
-  const poorest = policies.reduce((a, b) => (effectiveOf(b) < effectiveOf(a) ? b : a));
-  const effective = effectiveOf(poorest);
-  if (effective < effectiveOutagesMin) {
+  const warnings: string[] = [];
+  // With several policies, the verdict says this.
+  const [runs = []] = policies;
+  const values = runs.map(({ metrics }) => metrics[metric] ?? 0);
+  if (policies.length === 1 && outagesBehind({ metric, runs, baselineRuns: [], differences: values }) < outagesMin) {
     warnings.push(
-      `For ${poorest[0]?.policy}, ${metric} comes mostly from about ${effective} of the ${outages} outages, ` +
-        'so its interval may be too narrow. Add seeds or time.',
+      `Fewer than ${outagesMin} outages lie behind ${metric}, so its interval may be far too narrow. Add seeds or time.`,
     );
   }
   const haltable = evidence.filter((runs) => runs.every((run) => run.halts !== null));

@@ -11,6 +11,7 @@ import { lengthOf } from '../model/queue-curve.ts';
 import { caseTitle } from './compare.ts';
 import type { RunResult } from './compare.ts';
 import { longestCurve, svg, top, widthOf, xAxis } from './plots.ts';
+import type { Plot } from './plots.ts';
 
 const panelsMax = 8;
 const cellWidth = 3;
@@ -19,7 +20,7 @@ const lineHeight = 20;
 const sizeColours = ['#56b4e9', '#0072b2', '#009e73', '#e69f00', '#cc79a7', '#7b3294', '#8c510a', '#444444'];
 
 /** `runs` are those of one case. Null if none of them has a chart. */
-export function nodesPlot(runs: readonly RunResult[]): string | null {
+export function nodesPlot(runs: readonly RunResult[]): Plot | null {
   const first = runs.find(({ nodeChart }) => nodeChart !== undefined);
   if (first === undefined) return null;
   const charted = runs.filter(({ seed }) => seed === first.seed);
@@ -28,7 +29,7 @@ export function nodesPlot(runs: readonly RunResult[]): string | null {
   const all = charted.flatMap(({ policy, nodeChart, curve }) =>
     nodeChart ? { policy, share: lengthOf(curve) / lengthOf(longest), ...nodeChart } : [],
   );
-  const charts = all.slice(0, panelsMax);
+  const charts = panelsOf(all);
   const left = 24 + Math.ceil(widthOf(charts.flatMap(({ nodes }) => nodes)));
   const right = left + cellWidth * chartColumns;
   let bottom = top;
@@ -48,7 +49,8 @@ export function nodesPlot(runs: readonly RunResult[]): string | null {
       <g transform="translate(${left},${y}) scale(${cellWidth * chart.share},${rowHeight})" shape-rendering="crispEdges">${stripes(chart)}</g>`;
   });
   const codes = [...new Set(charts.flatMap(({ cells }) => [...unpack(cells)]))].sort((a, b) => a - b);
-  const legend = [...new Map(codes.map(styleOf).map(({ label, colour }) => [label, colour]))].map(
+  const colours = [...new Map(codes.map(styleOf).map(({ label, colour }) => [label, colour]))];
+  const legend = colours.map(
     ([label, colour], at) => html`
     <rect x="${right + 24}" y="${top + 28 + lineHeight * at}" width="14" height="14" fill="${colour}"/>
     <text x="${right + 44}" y="${top + 40 + lineHeight * at}">${label}</text>`,
@@ -57,15 +59,27 @@ export function nodesPlot(runs: readonly RunResult[]): string | null {
   const axis = xAxis(scaleLinear([0, points.at(-1)?.[0] ?? 1], [left, right]), bottom);
   const caption = html`<text x="${(left + right) / 2}" y="${bottom + 40}" text-anchor="middle">${xLabel}</text>`;
   const notes = [`Each node's largest task at ${chartColumns} moments. An outage is drawn at least one moment wide.`];
-  if (all.length > panelsMax) notes.push(`Only the first ${panelsMax} of ${all.length} policies are shown.`);
+  if (charts.length < all.length) notes.push(`Only ${charts.length} of the ${all.length} variants are shown.`);
   const frame = {
     title: 'Nodes over time',
     subtitle: `${caseTitle(first)}, seed ${first.seed}`,
     width: right + 180,
     bottom: Math.max(bottom + 46, top + 28 + lineHeight * legend.length),
     notes,
+    legend: colours,
   };
   return svg(frame, [axis, caption, panels, legend]);
+}
+
+/** Every policy gets a panel. If a sweep has too many variants, each is shown at the same few values, from end to end. */
+function panelsOf<T extends { readonly policy: string }>(all: readonly T[]): T[] {
+  const byPolicy = [...Map.groupBy(all, ({ policy }) => policy.split('@')[0]).values()];
+  const share = Math.max(1, Math.floor(panelsMax / byPolicy.length));
+  return byPolicy.flatMap((variants) => {
+    const length = Math.min(share, variants.length);
+    const stride = (variants.length - 1) / Math.max(1, length - 1);
+    return Array.from({ length }, (_, at) => variants[Math.round(variants.length - 1 - at * stride)] as T).reverse();
+  });
 }
 
 /** One path for each kind of cell. Equal neighbours in a row share a stroke. */

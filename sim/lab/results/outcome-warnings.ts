@@ -8,9 +8,15 @@ import type { RunResult } from './compare.ts';
 const explanations: readonly (readonly [Outcome, string, string])[] = [
   ['timed-out', 'timed out', 'timeLimit includes startup and checkpoints; see also "requeue".'],
   ['left', 'left unfinished', 'A task gives up after "for", or at the time in the column "end".'],
-  ['never-started', 'never started', 'The cluster is too small or too busy, or the run too short.'],
-  ['stuck', 'lacked nodes at the end', 'A gang that loses a node keeps its others, unless it has "hold".'],
+  [
+    'never-started',
+    'never started',
+    'No node has enough cores, memory or GPUs, or the cluster is too small or too busy.',
+  ],
+  ['stuck', 'lacked nodes at the end', 'After a failure or a preemption, no node had room again.'],
 ];
+
+const holdAdvice = ' A gang that loses a node keeps its others, unless it has "hold".';
 
 /** `runs` are those of one policy in one case. */
 export function outcomeWarnings(runs: readonly RunResult[]): string[] {
@@ -20,6 +26,9 @@ export function outcomeWarnings(runs: readonly RunResult[]): string[] {
     if (count === 0) return [];
     const names = [...new Set(summaries.flatMap((summary) => summary.names[outcome] ?? []))];
     const shown = `${names.slice(0, namesShownMax).join(', ')}${names.length > namesShownMax ? ' and others' : ''}`;
-    return `${plural(count, 'task')} ${what} (${shown}). ${why}`;
+    const isOfGang = summaries.some(({ groups }) =>
+      groups.some(({ sizeClass, counts }) => sizeClass && counts[outcome]),
+    );
+    return `${plural(count, 'task')} ${what} (${shown}). ${why}${outcome === 'stuck' && isOfGang ? holdAdvice : ''}`;
   });
 }

@@ -13,6 +13,12 @@ import { layersNote, layersOf, underlay } from './lines.ts';
 import { boundedEstimate, estimate } from './statistics.ts';
 import { figure, metricTitle, verdictText } from './text.ts';
 
+export interface Plot {
+  readonly svg: string;
+  /** Each label with its colour. A page repeats them where the plot is too small to read. */
+  readonly legend: readonly (readonly [string, string])[];
+}
+
 export type Scale = ScaleContinuousNumeric<number, number>;
 
 /** The axes that a study wants logarithmic. */
@@ -37,7 +43,7 @@ export function comparisonPlot(
   notes: readonly string[],
   logScale: LogScale = [],
   logged: readonly RunResult[] = [],
-): string {
+): Plot {
   const { metric } = comparison;
   const valuesOf = (policy: string): number[] =>
     [...runs, ...logged].flatMap((run) => (run.policy === policy ? (run.metrics[metric] ?? []) : []));
@@ -71,6 +77,7 @@ export function comparisonPlot(
       subtitle: caseTitle(comparison),
       width: left + plotWidth + 110,
       bottom: bottom + 24,
+      legend: policies.map(({ policy }, index) => [policy, colourOf(index)]),
       notes: [key, ...logNote(logScale, metric), verdictText(comparison), ...notes],
     },
     [xAxis(x, bottom), rows],
@@ -85,7 +92,7 @@ interface Point {
 }
 
 /** The runs of one case: a line for each policy's mean, and a band for its interval. */
-export function curvePlot(runs: readonly RunResult[], notes: readonly string[], logScale: LogScale = []): string {
+export function curvePlot(runs: readonly RunResult[], notes: readonly string[], logScale: LogScale = []): Plot {
   const first = runs[0] as RunResult;
   const longest = longestCurve(runs);
   const { xLabel, yLabel, points: grid } = longest;
@@ -135,6 +142,7 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[], 
       subtitle: caseTitle(first),
       width: right + 64 + widthOf(series.map(({ policy }) => policy)),
       bottom: bottom + 46,
+      legend: series.map(({ policy }, index) => [policy, colourOf(index)]),
       notes: [
         'Means over seeds with 95% confidence bands.',
         ...logNote(logScale, 'curve'),
@@ -202,7 +210,7 @@ export function xAxis(x: Scale, bottom: number): Markup[] {
   );
 }
 
-interface Frame {
+interface Frame extends Pick<Plot, 'legend'> {
   readonly title: string;
   readonly subtitle: string;
   readonly notes: readonly string[];
@@ -210,11 +218,12 @@ interface Frame {
   readonly bottom: number;
 }
 
-export function svg({ title, subtitle, bottom, ...frame }: Frame, body: Content): string {
+export function svg({ title, subtitle, bottom, legend, ...frame }: Frame, body: Content): Plot {
   const notes = frame.notes.flatMap((note) => note.match(/\S.{0,99}(?=\s|$)|\S+/g) ?? []);
   const width = Math.ceil(Math.max(frame.width, widthOf([subtitle, ...notes]))),
     height = bottom + 18 * notes.length + 20;
-  return html`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"
+  const { markup } =
+    html`<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"
     role="img" font-family="sans-serif" font-size="13" fill="#222">
   <title>${title}</title>
   <rect width="100%" height="100%" fill="#fff"/>
@@ -223,5 +232,6 @@ export function svg({ title, subtitle, bottom, ...frame }: Frame, body: Content)
   ${body}
   ${notes.map((note, at) => html`<text x="16" y="${bottom + 24 + 18 * at}" font-size="12" fill="#555">${note}</text>`)}
 </svg>
-`.markup;
+`;
+  return { svg: markup, legend };
 }

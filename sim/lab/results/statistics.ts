@@ -16,7 +16,7 @@ export function estimate(values: readonly number[]): Estimate {
   const n = values.length,
     mean = meanOf(values);
   if (n < 2) return { n, mean, interval: null };
-  const margin = criticalT(n - 1) * Math.sqrt(meanOf(values.map((value) => (value - mean) ** 2)) / (n - 1));
+  const margin = (criticalT(n - 1) * deviationOf(values)) / Math.sqrt(n);
   return { n, mean, interval: [mean - margin, mean + margin] };
 }
 
@@ -46,13 +46,45 @@ export function percentilesOf(values: readonly number[]): Percentiles {
   return { p5: at(5), p50: at(50), p95: at(95), max: at(100) };
 }
 
-/** The t for which P(|T| < t) equals the confidence level, by bisection on the angle atan(t / √degrees). */
-export function criticalT(degrees: number): number {
+/** The chance that a mean of 0 gives values whose own mean lies this far from 0, by Student's t. */
+export function pValueOf(values: readonly number[]): number {
+  const t = Math.abs(meanOf(values)) / (deviationOf(values) / Math.sqrt(values.length));
+  const degrees = values.length - 1;
+  return 1 - centralProbability(Math.atan(t / Math.sqrt(degrees)), degrees);
+}
+
+/** The sample's standard deviation. */
+export function deviationOf(values: readonly number[]): number {
+  const mean = meanOf(values);
+  return Math.sqrt((values.length * meanOf(values.map((value) => (value - mean) ** 2))) / (values.length - 1));
+}
+
+/** Kish's effective sample size: the number of equal values that would be as informative. */
+export function effectiveCount(values: readonly number[]): number {
+  const squares = meanOf(values.map((value) => value ** 2));
+  return squares > 0 ? (values.length * meanOf(values.map(Math.abs)) ** 2) / squares : 0;
+}
+
+/** A value this many times the usual one is an outlier. */
+const outlierFactor = 3;
+
+/**
+ * Cuts the outliers on the side of `sign` down. That can only weaken the case for this side, so a test that the result
+ * passes holds for the values themselves.
+ */
+export function withoutWindfalls(values: readonly number[], sign: number): number[] {
+  const gains = values.map((value) => sign * value).filter((gain) => gain > 0);
+  const cap = outlierFactor * medianOf(gains);
+  return values.map((value) => (sign * value > cap ? sign * cap : value));
+}
+
+/** The t for which P(|T| < t) equals the level, by bisection on the angle atan(t / √degrees). */
+export function criticalT(degrees: number, level = confidence): number {
   let low = 0,
     high = Math.PI / 2;
   for (let step = 0; step < 50; step++) {
     const middle = (low + high) / 2;
-    if (centralProbability(middle, degrees) < confidence) low = middle;
+    if (centralProbability(middle, degrees) < level) low = middle;
     else high = middle;
   }
   return Math.sqrt(degrees) * Math.tan(low);

@@ -1,5 +1,5 @@
 // The results folder. Each finished run is a file named by its id, so an interrupted or extended experiment only
-// executes what is missing, and a changed one never reuses a stale result.
+// executes what is missing. The id covers the inputs, and `../reuse.ts` a user's code.
 
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -29,12 +29,15 @@ const runResult = z.object({
   }),
   evidence: z
     .object({
+      isRandom: z.boolean(),
       outages: z.number(),
       halts: z.number().nullable(),
-      costs: z.partialRecord(z.enum(metricNames), z.tuple([z.number(), z.number()])),
+      costs: z.partialRecord(z.enum(metricNames), z.array(z.number())),
     })
     .optional(),
-  played: z.object({ digest: z.number(), traceShare: z.number().optional() }).optional(),
+  played: z
+    .object({ digest: z.number(), traceShare: z.number().optional(), endsWithRecord: z.literal(true).optional() })
+    .optional(),
   taskSummary: taskSummary.optional(),
   nodeChart: nodeChart.optional(),
   settings: z.record(z.string(), z.string()).optional(),

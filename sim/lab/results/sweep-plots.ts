@@ -8,7 +8,7 @@ import { caseTitle } from './compare.ts';
 import type { Comparison } from './compare.ts';
 import { layersNote, layersOf, layerWidth, underlay } from './lines.ts';
 import { colourOf, extent, logNote, plotWidth, scaleFor, svg, top, widthOf, xAxis, yAxis } from './plots.ts';
-import type { LogScale, Scale } from './plots.ts';
+import type { LogScale, Plot, Scale } from './plots.ts';
 import type { Estimate } from './statistics.ts';
 import { metricTitle } from './text.ts';
 
@@ -43,7 +43,7 @@ export function sweepPlot(
   points: Points,
   notes: readonly string[],
   logScale: LogScale = [],
-): string {
+): Plot {
   const values = new Map([...points.values()].map(({ value, number }) => [value, number]));
   const numbers = [...values.values()].filter((number) => number !== null),
     [low, high] = extent([numbers[0] ?? 0, ...numbers]);
@@ -89,7 +89,7 @@ export function tradeoffPlot(
   points: Points | undefined,
   notes: readonly string[],
   logScale: LogScale = [],
-): string {
+): Plot {
   const x = scaleOf(across, [left, right], logScale),
     y = scaleOf(up, [bottom, top], logScale);
   const labels: { x: number; y: number; text: string; from: string }[] = [];
@@ -126,7 +126,7 @@ function draw(
   { title, xLabel, notes }: { title: string; xLabel: string; notes: readonly string[] },
   dots: readonly Dot[],
   axes: readonly Markup[],
-): string {
+): Plot {
   const series = [...Map.groupBy(dots, (dot) => dot.series)],
     legendX = right + 48;
   const pixels = series.map(([, own]) => own);
@@ -149,6 +149,7 @@ function draw(
       title,
       subtitle: caseTitle(comparison),
       notes: [...notes, ...layersNote(dotLayers)],
+      legend: series.map(([name], index) => [name, colourOf(index)]),
       width: legendX + 28 + widthOf(series.map(([name]) => name)),
       bottom: Math.max(bottom + 46, top + 22 * series.length),
     },

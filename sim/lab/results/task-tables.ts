@@ -56,15 +56,16 @@ function waitRows(groups: readonly Group[]): string[][] {
       policy === logName
         ? ''
         : `${total(own, ({ counts }) => counts.completed)} of ${total(own, ({ tasks }) => tasks)}`,
-      ...statistics.map((name) => meanText(own.flatMap(({ wait }) => wait?.[name] ?? []))),
-      meanText(own.flatMap(({ slowdown }) => slowdown?.mean ?? [])),
+      ...statistics.map((name) => meanText(own.map(({ wait }) => wait?.[name]))),
+      meanText(own.map(({ slowdown }) => slowdown?.mean)),
     ]),
   );
   return [['PODS', 'POLICY', 'COMPLETED', 'MEAN WAIT', 'P50', 'P95', 'MAX', 'MEAN SLOWDOWN'], ...rows];
 }
 
-export function meanText(values: readonly number[]): string {
-  if (values.length === 0) return '-';
+/** A dash if any value is unknown. */
+export function meanText(values: readonly (number | undefined)[]): string {
+  if (values.length === 0 || !values.every((value) => value !== undefined)) return '-';
   const mean = meanOf(values);
   return mean < 1000 ? figure(mean) : mean.toFixed(0);
 }

@@ -7,6 +7,7 @@ import { table } from './blocks.ts';
 import type { Table } from './blocks.ts';
 import type { Comparison, Difference, RunResult } from './compare.ts';
 import type { Estimate } from './statistics.ts';
+import type { Verdict } from './verdict.ts';
 
 /** Four significant digits, without an exponent. */
 export const figure = (value: number): string =>
@@ -22,16 +23,22 @@ function estimateText({ mean, interval }: Estimate): string {
   return `${figure(mean)} ${isCut ? `(${figure(low)} to ${figure(high)})` : `± ${figure(Number((high - mean).toPrecision(2)))}`}`;
 }
 
-/** Two metrics side by side. A policy is on the front unless another is as good in both and better in one. */
+/** Two metrics side by side. A policy is on the front unless another is better in one, and has as good a mean in the other. */
 export function tradeoffTable(first: Comparison, second: Comparison): Table {
   const costs = first.policies.map((_, at) =>
     [first, second].map(
       ({ metric, policies }) => (metrics[metric].better === 'lower' ? 1 : -1) * (policies[at]?.mean ?? 0),
     ),
   );
+  const beats = (rival: number, at: number): boolean => {
+    const names = [rival, at].map((each) => first.policies[each]?.policy);
+    const isAsGood = [0, 1].every((axis) => (costs[rival]?.[axis] ?? 0) <= (costs[at]?.[axis] ?? 0));
+    const isWin = ({ policy, baseline, better }: Difference): boolean =>
+      better === names[0] && (policy === names[1] || baseline === names[1]);
+    return rival !== at && isAsGood && (first.differences.some(isWin) || second.differences.some(isWin));
+  };
   const rows = first.policies.map((own, at) => {
-    const [x = 0, y = 0] = costs[at] ?? [],
-      isBeaten = costs.some(([a = 0, b = 0]) => a <= x && b <= y && (a < x || b < y));
+    const isBeaten = costs.some((_, rival) => beats(rival, at));
     return [own.policy, estimateText(own), estimateText(second.policies[at] ?? own), isBeaten ? '' : 'yes'];
   });
   const header = [
@@ -47,40 +54,53 @@ export function metricTitle({ metric }: Comparison): string {
   return better === null ? `${title} (${unit})` : `${title} (${unit}), ${better} is better`;
 }
 
-export function verdictText({ metric, winner, unserved, policies, differences }: Comparison): string {
+export function verdictText({ metric, verdicts, policies, differences }: Comparison): string {
+  const [first] = verdicts;
   if (metrics[metric].better === null) return 'Neither more nor less is better in itself.';
-  if (differences.length === 0) return 'Only one policy, so nothing to compare.';
-  if (sweepsSeveral(policies) && policies[0]?.interval !== null) return verdictsByValue(policies, differences);
-  if (unserved)
-    return `Winner: ${winner}, but it left out ${plural(unserved, 'task')} that another policy started or completed.`;
-  if (winner !== null) return `Winner: ${winner}.`;
-  if (policies[0]?.interval === null) return 'No winner: an interval needs at least two seeds.';
-  const beaten = differences.flatMap(({ policy, baseline, better }) =>
-    better === null ? [] : [policy, baseline].filter((name) => name !== better),
+  if (first === undefined || first.unbeaten.length + first.unknown.length + differences.length < 2)
+    return 'Only one policy, so nothing to compare.';
+  if (first.value !== undefined) return verdictsByValue(verdicts);
+  if (first.winner !== null) return `Winner: ${first.winner}.`;
+  return [noWinnerText(first), ...hiddenDefeats(policies, differences)].join(' ');
+}
+
+function noWinnerText({ unknown, unbeaten, doubt, unserved = 0, seedsNeeded }: Verdict): string {
+  if (unknown.length > 0) return `No winner, because the result is unknown for ${unknown.join(', ')}.`;
+  if (doubt === 'one-seed') return 'No winner: an interval needs at least two seeds.';
+  if (doubt === 'unserved')
+    return `No winner: ${unbeaten[0]} leads, but left out ${plural(unserved, 'task')} that another policy started or completed.`;
+  if (doubt === 'same')
+    return `No winner: the best had the same result in every seed. Unbeaten: ${unbeaten.join(', ')}.`;
+  const why = doubt === 'few-outages' ? ', because too few outages lie behind the difference' : '';
+  return `The study can't tell${why}. Unbeaten: ${unbeaten.join(', ')}. ${seedsText(seedsNeeded)}`;
+}
+
+const seedsText = (seeds: number | undefined): string =>
+  seeds === undefined
+    ? 'The difference is too small for more seeds to tell.'
+    : `About ${seeds} seeds would tell, if the difference is real.`;
+
+function verdictsByValue(verdicts: readonly Verdict[]): string {
+  const nameOf = (variant = ''): string => variant.replace(/@.*/s, '');
+  const isOpen = ({ doubt }: Verdict): boolean => doubt === 'chance' || doubt === 'few-outages';
+  function shortText(verdict: Verdict): string {
+    const { winner, unknown, unbeaten, doubt } = verdict;
+    if (winner !== null) return `${nameOf(winner)} wins`;
+    if (unknown.length > 0) return `The result is unknown for ${unknown.map(nameOf).join(', ')}`;
+    if (doubt === 'unserved') return `${nameOf(unbeaten[0])} leads by leaving out tasks`;
+    if (doubt === 'same') return `${unbeaten.map(nameOf).join(' and ')} tie`;
+    return isOpen(verdict) ? "The study can't tell" : 'One seed gives no winner';
+  }
+  const sentences = [...Map.groupBy(verdicts, shortText)].map(
+    ([text, own]) => `${text} at ${own.map(({ value }) => value).join(', ')}.`,
   );
-  const unbeaten = policies.map(({ policy }) => policy).filter((name) => !beaten.includes(name));
-  return [`No clear winner. Unbeaten: ${unbeaten.join(', ')}.`, ...hiddenDefeats(policies, differences)].join(' ');
-}
-
-/** A sweep names its variants POLICY@VALUE. */
-function sweepsSeveral(policies: Comparison['policies']): boolean {
-  const names = policies.map(({ policy }) => policy.split('@')[0]);
-  return policies[0]?.policy.includes('@') === true && new Set(names).size > 1;
-}
-
-/** A sweep may change the failures or the load, so only variants with the same value are rivals. */
-function verdictsByValue(policies: Comparison['policies'], differences: readonly Difference[]): string {
-  const byValue = Map.groupBy(policies, ({ policy }) => policy.slice(policy.indexOf('@') + 1));
-  const verdicts = [...byValue].map(([value, variants]) => {
-    const names = variants.map(({ policy }) => policy);
-    const duels = differences.filter(({ policy, baseline }) => names.includes(policy) && names.includes(baseline));
-    const winner = names.find((name) => duels.filter(({ better }) => better === name).length === names.length - 1);
-    const caveat = duels.some(({ better, unserved }) => better === winner && unserved) ? ', leaving out tasks,' : '';
-    return { value, text: winner === undefined ? 'No clear winner' : `${winner.split('@')[0]} wins${caveat}` };
-  });
-  return [...Map.groupBy(verdicts, ({ text }) => text)]
-    .map(([text, own]) => `${text} at ${own.map(({ value }) => value).join(', ')}.`)
-    .join(' ');
+  const open = verdicts.filter(isOpen);
+  const needs = open.flatMap(({ seedsNeeded }) => seedsNeeded ?? []);
+  if (open.length === 0) return sentences.join(' ');
+  const least = Math.min(...needs);
+  const isOne = needs.length === open.length && needs.every((seeds) => seeds === least);
+  const advice = isOne || needs.length === 0 ? seedsText(needs[0]) : `About ${least} seeds would decide more of them.`;
+  return [...sentences, advice].join(' ');
 }
 
 /** The table compares each policy only with the first, so it doesn't show why these are beaten. Sweeps have too many. */
@@ -95,18 +115,19 @@ function hiddenDefeats(policies: Comparison['policies'], differences: readonly D
   });
 }
 
-function differenceText({ policy, baseline, better, unserved }: Difference): string {
-  if (better === null) return 'no clear difference';
-  if (!unserved) return better === policy ? 'better' : 'worse';
-  return `${better === policy ? 'better, but' : `worse, but ${baseline}`} left out ${plural(unserved, 'task')}`;
+function differenceText({ policy, better, doubt, unserved = 0 }: Difference): string {
+  if (better !== null) return better === policy ? 'better' : 'worse';
+  if (doubt === 'unserved') return `the leader left out ${plural(unserved, 'task')}`;
+  if (doubt === 'same') return 'same';
+  return doubt === 'chance' || doubt === 'few-outages' ? "can't tell" : '';
 }
 
 export function comparisonTable(comparison: Comparison): Table {
-  const { policies, differences } = comparison;
+  const { policies, differences, verdicts } = comparison;
   const first = policies[0]?.policy ?? '';
   // Compare each variant of a sweep with the first policy at the same swept value.
   const [firstName = ''] = first.split('@');
-  const isByValue = sweepsSeveral(policies);
+  const isByValue = verdicts[0]?.value !== undefined;
   const seeds = policies[0]?.n ?? 0;
   const rows = policies.map(({ policy, ...own }) => {
     const baseline = isByValue ? policy.replace(/^[^@]*/, firstName) : first;
@@ -114,16 +135,13 @@ export function comparisonTable(comparison: Comparison): Table {
     const { p95 = own.mean, max = own.mean } = own.percentiles ?? {};
     const cells = [policy, estimateText(own), ...(seeds > 1 ? [own.median ?? own.mean, p95, max].map(figure) : [])];
     if (difference === undefined) return cells;
-    return [
-      ...cells,
-      `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`,
-      difference.interval === null || metrics[comparison.metric].better === null ? '' : differenceText(difference),
-    ];
+    return [...cells, `${difference.mean > 0 ? '+' : ''}${estimateText(difference)}`, differenceText(difference)];
   });
+  rows.push(...verdicts.flatMap(({ unknown }) => unknown.map((policy) => [policy, 'unknown'])));
   const header = [
     'POLICY',
     ...(seeds > 1 ? ['MEAN ± 95% CI', 'MEDIAN', 'P95', 'MAX'] : ['VALUE']),
-    ...(rows.length > 1 ? [`VERSUS ${isByValue ? firstName : first}`, ''] : []),
+    ...(policies.length > 1 ? [`VERSUS ${isByValue ? firstName : first}`, ''] : []),
   ];
   const title = `${metricTitle(comparison)}; ${seeds > 1 ? `${seeds} seeds, statistics over seeds` : '1 seed'}`;
   return table(title, [header, ...rows], rows.length > 1 ? verdictText(comparison) : undefined);
@@ -162,16 +180,27 @@ export function csvFiles(results: readonly RunResult[], comparisons: readonly Co
           ...ofCase(each),
           one.policy,
           ...numbers(one),
-          each.winner === one.policy,
+          each.verdicts.some(({ winner }) => winner === one.policy),
           ...percentileColumns.map((column) => one.percentiles?.[column] ?? null),
           each.warnings?.join(' ') ?? '',
           one.median ?? null,
-          each.winner === one.policy ? (each.unserved ?? 0) : null,
+          each.verdicts.find(({ unbeaten }) => unbeaten[0] === one.policy)?.unserved ?? null,
         ]),
       ),
     ]),
     'differences.csv': csvText([
-      [...comparisonColumns, 'policy', 'baseline', 'seeds', 'difference', 'low', 'high', 'better', 'unserved'],
+      [
+        ...comparisonColumns,
+        'policy',
+        'baseline',
+        'seeds',
+        'difference',
+        'low',
+        'high',
+        'better',
+        'unserved',
+        'seedsNeeded',
+      ],
       ...comparisons.flatMap((each) =>
         each.differences.map((one) => [
           ...ofCase(each),
@@ -180,6 +209,7 @@ export function csvFiles(results: readonly RunResult[], comparisons: readonly Co
           ...numbers(one),
           one.better,
           one.unserved ?? null,
+          one.seedsNeeded ?? null,
         ]),
       ),
     ]),

@@ -7,6 +7,7 @@ import type { Table } from './blocks.ts';
 import { caseTitle } from './compare.ts';
 import type { RunResult } from './compare.ts';
 import { plotWidth, svg, top, widthOf, xAxis } from './plots.ts';
+import type { Plot } from './plots.ts';
 import { meanOf } from './statistics.ts';
 
 const allParts = [
@@ -46,7 +47,7 @@ export function timeTable(runs: readonly RunResult[]): Table {
 }
 
 /** `runs` are those of one case. */
-export function timePlot(runs: readonly RunResult[], notes: readonly string[]): string {
+export function timePlot(runs: readonly RunResult[], notes: readonly string[]): Plot {
   const parts = partsOf(runs);
   const rows = sharesOf(runs);
   const left = 40 + widthOf(rows.map(({ policy }) => policy));
@@ -73,5 +74,5 @@ export function timePlot(runs: readonly RunResult[], notes: readonly string[]): 
   const key = 'Means over seeds. Waiting is the time for which a gang holds nodes while it lacks a pod.';
   const subtitle = caseTitle(runs[0] as RunResult);
   const frame = { title, subtitle, width: right + 150, bottom: bottom + 24, notes: [key, ...notes] };
-  return svg(frame, [xAxis(x, bottom), bars, legend]);
+  return svg({ ...frame, legend: parts.map(({ label, colour }) => [label, colour]) }, [xAxis(x, bottom), bars, legend]);
 }

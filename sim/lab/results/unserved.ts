@@ -1,5 +1,5 @@
 // Finds the tasks that one policy left out and another one served. A policy can win most measures by dropping the
-// hard tasks, so a verdict has to mention them.
+// hard tasks, and that must not count as a win.
 
 import { memoize } from '../../../cluster/memoize.ts';
 import { stages } from '../model/outcomes.ts';

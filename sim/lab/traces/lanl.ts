@@ -2,7 +2,7 @@
 
 import type { Random } from '../../../cluster/random.ts';
 import { uniform } from '../model/distribution.ts';
-import type { Outage } from '../model/types.ts';
+import type { Outage, Span } from '../model/types.ts';
 import type { TraceFormat } from '../../scenario/csv/read.ts';
 
 export interface LanlFailure {
@@ -37,12 +37,16 @@ export function extentOf(failures: readonly LanlFailure[]): { firstMs: number; s
   };
 }
 
-/** Replays a random window. A cluster larger than the system is covered by several copies, each with its own. */
+/**
+ * Replays a random window. A cluster larger than the system is covered by several copies, each with its own. Where the
+ * span reaches beyond the trace, the trace repeats.
+ */
 export function* replayLanl(
   failures: readonly LanlFailure[],
   names: readonly string[],
   durationMs: number,
   random: Random,
+  span: Span = { fromMs: 0, untilMs: durationMs },
 ): Generator<Outage> {
   const { firstMs, spanMs, nodes } = extentOf(failures);
   for (let offset = 0; offset < names.length; offset += nodes) {
@@ -50,10 +54,14 @@ export function* replayLanl(
     // Some nodes fail far more often than others. Rotating the numbers keeps that from favouring a policy.
     const shift = random.below(nodes);
     for (const failure of failures) {
-      const node = names[offset + ((failure.node + shift) % nodes)],
-        fromMs = failure.startMs - windowMs;
-      if (node === undefined || fromMs < 0 || fromMs >= durationMs) continue;
-      yield { node, fromMs, untilMs: fromMs + failure.downMs };
+      const node = names[offset + ((failure.node + shift) % nodes)];
+      if (node === undefined) continue;
+      const periodMs = spanMs + 1;
+      const ownMs = failure.startMs - windowMs;
+      const firstOwnMs = ownMs + periodMs * Math.ceil((span.fromMs - ownMs) / periodMs);
+      for (let fromMs = firstOwnMs; fromMs < span.untilMs; fromMs += periodMs) {
+        yield { node, fromMs, untilMs: fromMs + failure.downMs };
+      }
     }
   }
 }

@@ -19,7 +19,7 @@ import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { controlPlane } from '../../scenario/runner/platform.ts';
 import { podObject } from '../engine/cluster.ts';
 import { needlessTest } from '../engine/needless.ts';
-import { redeclare } from '../experiment/declarations.ts';
+import { redeclarer } from '../experiment/declarations.ts';
 import type { ReplicaGroup } from '../experiment/deployments.ts';
 import { drawOutages } from '../experiment/failures.ts';
 import { partsOf } from '../experiment/load.ts';
@@ -33,10 +33,13 @@ import { meanOf } from '../results/statistics.ts';
 /** Time for one Deployment's pods to be bound, so that both schedulers meet the pods in the same order. */
 const placeMs = 300;
 
+/** An outage that is under way at time 0 begins at most this long before. Its failover is usually over by then. */
+const leadMsMax = 600_000;
+
 export function simulateRun(experiment: Experiment, run: Run): Promise<RunResult> {
   const { spec, nodes, workload, failures, settings, voters } = partsOf(experiment, run);
   const { seed } = run;
-  const groups = redeclare(sampleGroups(workload.groups, workload.sample, seed), settings);
+  const groups = redeclarer(settings)(sampleGroups(workload.groups, workload.sample, seed));
   const machines = voters.length > 0 ? { nodes, voters } : withExternalVoters(nodes);
   const outages = drawOutages(failures, nodes, seed, spec.duration),
     { timings, scheduler } = settings;
@@ -53,9 +56,14 @@ export function simulateRun(experiment: Experiment, run: Run): Promise<RunResult
       await cluster.sleep(placeMs);
     }
     await settle(cluster);
+    const leadMs = Math.min(
+      leadMsMax,
+      outages.reduce((most, { fromMs }) => Math.max(most, -fromMs), 0),
+    );
+    injectOutages(cluster, outages, leadMs);
+    if (leadMs > 0) await cluster.sleep(leadMs);
     const measured = startMeasuring(cluster),
       evictions = watchEvictions(cluster);
-    injectOutages(cluster, outages);
     await cluster.sleep(spec.duration);
     const { applications } = measured(),
       seconds = spec.duration / 1000,
@@ -127,21 +135,23 @@ function watchEvictions(cluster: Cluster): readonly { node: string; atMs: number
   return evictions;
 }
 
-function injectOutages(cluster: Cluster, outages: readonly Outage[]): void {
+/** Time 0 is `leadMs` from now. */
+function injectOutages(cluster: Cluster, outages: readonly Outage[], leadMs: number): void {
   const inject = createInjector(cluster),
     { loop } = cluster;
   for (const together of Map.groupBy(
-    outages,
+    outages.filter(({ untilMs }) => untilMs > -leadMs),
     ({ action, fromMs, untilMs }) => `${action} ${fromMs} ${untilMs}`,
   ).values()) {
     const { action = 'kill', fromMs, untilMs } = together[0] as Outage;
     assert(action !== 'slow', 'a study with slow nodes is not verified');
-    loop.after(fromMs, () => {
+    const beginMs = Math.max(-leadMs, fromMs);
+    loop.after(leadMs + beginMs, () => {
       const undo = inject(
         action,
         together.map(({ node }) => node),
       );
-      if (untilMs < Infinity) loop.after(untilMs - fromMs, undo);
+      if (untilMs < Infinity) loop.after(untilMs - beginMs, undo);
     });
   }
 }

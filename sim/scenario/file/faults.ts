@@ -291,6 +291,9 @@ function timingError({ atMs, when, afterMs, everyMs, untilMs }: FaultRule): stri
   return (untilMs ?? Infinity) <= atMs ? '"until" must be later than "at"' : null;
 }
 
+/** Whether the seed chooses the target's nodes. */
+export const isDrawnTarget = (target: string): boolean => randomTarget.test(target) || shareTarget.test(target);
+
 /** One occurrence of a rule. Random nodes and times have been drawn; `leader` and pods are only known when it begins. */
 export type TimedFault = Omit<FaultRule, 'everyMs' | 'untilMs' | 'afterMsMax'>;
 

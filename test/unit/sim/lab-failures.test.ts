@@ -76,14 +76,14 @@ const replay = (trace, more, seed) =>
   );
 
 test('a trace of faults keeps overlaps, faults without length, and servers that never fail', () => {
-  const spans = replay().map(({ fromMs, untilMs }) => [fromMs / dayMs, untilMs - fromMs]);
+  const spans = replay({}, { duration: '10d' }).map(({ fromMs, untilMs }) => [fromMs / dayMs, untilMs - fromMs]);
   assert.equal(spans, [
     [1, 4 * dayMs],
     [2, dayMs],
     [3, 1],
     [9.5, Infinity],
   ]);
-  assert.equal(countsOf(replay()), [2, 2]);
+  assert.equal(countsOf(replay({}, { duration: '10d' })), [2, 2]);
   assert.ok(new Set([1, 2, 3, 4].map((seed) => replay({}, {}, seed)[0].node)).size > 1);
   assert.throws(() => replay({ from: '5d' }), /covers only 10 days/);
   assert.throws(() => replay({ servers: 10 }), /too few for 20 nodes/);
@@ -93,7 +93,7 @@ test('a trace of faults keeps overlaps, faults without length, and servers that 
 test('a policy knows the faults from before the run, but not when a present one ends', () => {
   const outages = replay({ from: '4d' });
   const history = new FailureHistory();
-  history.recall(outages);
+  history.recall(outages, 0);
   assert.equal(history.failuresOf(outages[0].node), [{ startMs: -3 * dayMs, endMs: null }]);
   assert.equal(history.failuresOf(outages[2].node), [{ startMs: -dayMs, endMs: 1 - dayMs }]);
   history.note(outages[0].node, 0, dayMs);

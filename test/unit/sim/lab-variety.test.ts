@@ -101,9 +101,9 @@ test('a file of outages repeats, and starts at a given point', () => {
 test('a seeded start stays within the file, and with repeat every seed meets the same downtime per period', () => {
   const starts = new Set();
   for (let seed = 1; seed <= 40; seed++) {
-    const [, last] = draw(logged({ from: 'random' }, { duration: '3h' }), seed);
-    assert.ok(last.untilMs >= 3 * hourMs && last.untilMs <= 7 * hourMs);
-    starts.add(last.fromMs);
+    const [first] = draw(logged({ from: 'random' }, { duration: '3h' }), seed);
+    assert.ok(first.fromMs >= -3 * hourMs && first.fromMs <= hourMs);
+    starts.add(first.fromMs);
     const downMs = draw(logged({ repeat: '6h', from: 'random' }), seed)
       .map(({ fromMs, untilMs }) => Math.max(0, Math.min(untilMs, 12 * hourMs) - Math.max(fromMs, 0)))
       .reduce((sum, ms) => sum + ms);

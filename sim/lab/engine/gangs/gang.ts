@@ -9,6 +9,7 @@ import type { Binding } from '../cluster.ts';
 import type { Clock } from '../timeline/clock.ts';
 import { Pace } from '../timeline/pace.ts';
 import type { Pods } from '../timeline/pods.ts';
+import type { TaskRecord } from '../timeline/task.ts';
 import type { Host, Slot, SlotOwner } from '../timeline/types.ts';
 import { Meter, slowestOf } from './meter.ts';
 import { Progress } from './progress.ts';
@@ -33,6 +34,9 @@ export interface GangContext {
 
 /** A `queued` gang has no pods. A `damaged` one has lost some, and waits for replacements. */
 export type GangState = 'queued' | 'placed' | 'damaged' | 'ended';
+
+/** What the results need of a gang. */
+export type GangRecord = TaskRecord & Pick<Gang, 'template' | 'shape' | 'progress' | 'failures' | 'everyMs'>;
 
 /** However often an elastic gang writes checkpoints, it looks for more room at most this often. */
 const growthIntervalMsMin = 60_000;
@@ -207,22 +211,36 @@ export class Gang implements SlotOwner {
     this.#requeue('preempted', reason);
   }
 
-  /** `cut-off` is the end of the run, which leaves the pods where they are. */
-  end(cause: 'never-started' | 'left' | 'timed-out' | 'completed' | 'cut-off'): void {
+  /** The gang's record, as if it ended now unless it has already. The gang itself goes on. */
+  record(): GangRecord {
+    const { name, number, work, template, shape, arrivedMs, startedMs, interruptions, failures, everyMs } = this;
+    const { nowMs } = this.#context.clock;
+    let { progress, outcome, completedMs } = this;
+    if (this.state !== 'ended') {
+      progress = progress.copy();
+      if (this.#attempt === null) progress.podMs.waiting += this.#held.pods * (nowMs - this.#held.sinceMs);
+      else progress.close(this.#attempt, nowMs, 'useful');
+      if (this.#isDue()) completedMs = nowMs;
+      outcome = this.#isDue() ? 'completed' : outcomeAtEnd(this.#attempt !== null, startedMs);
+    }
+    const { ranMs, lostMs, slowMs } = progress;
+    const times = { arrivedMs, startedMs, completedMs, endedMs: this.endedMs ?? nowMs, ranMs, lostMs, slowMs };
+    return { name, number, work, template, shape, progress, outcome, interruptions, failures, everyMs, ...times };
+  }
+
+  end(cause: 'never-started' | 'left' | 'timed-out' | 'completed'): void {
     if (this.state === 'ended') return;
     const { pods, clock } = this.#context;
     const event = this.#isDue() ? 'completed' : cause;
     if (event === 'completed') this.completedMs = clock.nowMs;
     this.endedMs = clock.nowMs;
-    this.outcome = event === 'cut-off' ? outcomeAtEnd(this.#attempt !== null, this.startedMs) : event;
+    this.outcome = event;
     this.#closeAttempt(event === 'timed-out' ? 'lost' : 'useful');
     pods.totals.unplaced += Math.max(0, this.podsMin - this.members.size);
     this.state = 'ended';
-    if (event !== 'cut-off') {
-      this.#record(event);
-      for (const slot of [...this.members, ...this.#vacant]) pods.leaveGang(slot);
-      pods.availability.change(null, -this.shape.size, 0);
-    }
+    this.#record(event);
+    for (const slot of [...this.members, ...this.#vacant]) pods.leaveGang(slot);
+    pods.availability.change(null, -this.shape.size, 0);
     this.members.clear();
     this.#unready.clear();
     this.#vacant = [];
@@ -384,7 +402,6 @@ export class Gang implements SlotOwner {
   }
 
   #record(event: string): void {
-    const { pods, clock } = this.#context;
-    pods.rows.add('events', { time: clock.nowMs / 1000, event, name: this.#title });
+    this.#context.pods.addEvent({ event, name: this.#title });
   }
 }

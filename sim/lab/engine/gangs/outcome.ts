@@ -9,8 +9,8 @@ import type { Measurement } from '../../model/metrics.ts';
 import type { Replica, Template } from '../../model/types.ts';
 import { meanOf } from '../../results/statistics.ts';
 import type { Amounts, LabCluster } from '../cluster.ts';
-import type { TaskRecord } from '../timeline/task.ts';
-import type { Gang } from './gang.ts';
+import { admitted } from '../timeline/task.ts';
+import type { Gang, GangRecord } from './gang.ts';
 import type { TimePart } from './progress.ts';
 
 type Metrics = Measurement['metrics'];
@@ -28,6 +28,7 @@ export class ClusterTime {
   /** Each amount multiplied by the milliseconds for which it held. `others` is what pods outside gangs request. */
   readonly #sums = { ms: 0, idle: 0, others: 0, nodesDown: 0 };
   #nodesDownMax = 0;
+  #beforeWindow: readonly GangRecord[] = [];
 
   constructor(cluster: LabCluster, replicas: readonly Replica[]) {
     const wantsGpus = replicas.some(({ work, template }) => work !== undefined && amountsOf(template).gpu > 0);
@@ -48,12 +49,17 @@ export class ClusterTime {
     if (ms > 0) this.#nodesDownMax = Math.max(this.#nodesDownMax, nodesDown);
   }
 
-  /** End the gangs first. */
-  metrics(gangs: readonly Gang[], makespanMs: number | undefined, maySlow: boolean): Metrics {
+  openWindow(gangs: readonly GangRecord[]): void {
+    this.#beforeWindow = gangs;
+  }
+
+  /** `gangs` are all that have arrived, as they are at the window's end. */
+  metrics(gangs: readonly GangRecord[], maySlow: boolean): Metrics {
     const { ms, idle, others, nodesDown } = this.#sums;
     const percent = (amountMs: number): number => (100 * amountMs) / (this.#cluster.capacity[this.#resource] * ms || 1);
+    // Work that was unsaved at time 0 counted as useful then, and may have been lost since.
     const spent = (part: TimePart): number =>
-      sum(gangs.map(({ progress, template }) => progress.podMs[part] * amountsOf(template)[this.#resource]));
+      Math.max(0, this.#spent(gangs, part) - this.#spent(this.#beforeWindow, part));
     return {
       timeUseful: percent(spent('useful') + others),
       timeLost: percent(spent('lost')),
@@ -64,18 +70,24 @@ export class ClusterTime {
       timeIdle: percent(idle),
       nodesDown: (100 * nodesDown) / (this.#cluster.nodes.length * ms || 1),
       nodesDownMax: this.#nodesDownMax,
-      ...(makespanMs !== undefined && {
-        utilization: (100 * spent('useful')) / (this.#cluster.capacity[this.#resource] * makespanMs || 1),
-      }),
     };
+  }
+
+  utilization(gangs: readonly GangRecord[], makespanMs: number): number {
+    return (100 * this.#spent(gangs, 'useful')) / (this.#cluster.capacity[this.#resource] * makespanMs || 1);
+  }
+
+  #spent(gangs: readonly GangRecord[], part: TimePart): number {
+    return sum(gangs.map(({ progress, template }) => progress.podMs[part] * amountsOf(template)[this.#resource]));
   }
 }
 
 /** Productive running time as a percentage of the time since arrival, which includes the time in the queue. */
-const ettrOf = ({ progress, arrivedMs, endedMs }: Gang): number =>
+const ettrOf = ({ progress, arrivedMs, endedMs }: GangRecord): number =>
   (100 * progress.doneMs) / ((endedMs ?? arrivedMs) - arrivedMs || 1);
 
-export function gangMetrics(gangs: readonly Gang[]): Metrics {
+export function gangMetrics(all: readonly GangRecord[]): Metrics {
+  const gangs = admitted(all);
   if (gangs.length === 0) return {};
   const sizeMax = gangs.reduce((most, { shape }) => Math.max(most, shape.size), 0);
   const largest = gangs.filter(({ shape }) => shape.size === sizeMax);
@@ -91,26 +103,7 @@ export function gangMetrics(gangs: readonly Gang[]): Metrics {
   };
 }
 
-export function recordOf(gang: Gang): TaskRecord {
-  const { name, number, work, arrivedMs, startedMs, completedMs, endedMs, interruptions, outcome } = gang;
-  const { ranMs, lostMs, slowMs } = gang.progress;
-  return {
-    name,
-    number,
-    work,
-    arrivedMs,
-    startedMs,
-    completedMs,
-    endedMs,
-    interruptions,
-    ranMs,
-    lostMs,
-    slowMs,
-    outcome,
-  };
-}
-
-export function addGangRows(gangs: readonly Gang[], rows: DetailRows): void {
+export function addGangRows(gangs: readonly GangRecord[], rows: DetailRows): void {
   for (const gang of gangs) {
     const { useful, lost, checkpoints, restarts, waiting, slow } = gang.progress.podMs;
     rows.add('gangs', {

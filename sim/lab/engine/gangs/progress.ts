@@ -79,6 +79,10 @@ export class Progress {
     if (unsaved === 'lost') this.lostMs += unsavedMs;
   }
 
+  copy(): Progress {
+    return Object.assign(new Progress(this.#work, this.#size), this, { podMs: { ...this.podMs } });
+  }
+
   get #takesMs(): number {
     return this.#work.checkpoint?.takes ?? 0;
   }

@@ -3,9 +3,8 @@
 // one pod.
 
 import { tally } from '../../../../actors/leader/scheduler/tally.ts';
-import { memoize } from '../../../../cluster/memoize.ts';
 import { backfills } from '../../model/types.ts';
-import type { Replica, Template, Work } from '../../model/types.ts';
+import type { Replica, Work } from '../../model/types.ts';
 import type { Binding, LabCluster } from '../cluster.ts';
 import type { Clock } from '../timeline/clock.ts';
 import type { Nodes } from '../timeline/nodes.ts';
@@ -18,7 +17,6 @@ import { QueueOrder } from './order.ts';
 import { Placer } from './placer.ts';
 import type { Need } from './placer.ts';
 import { Reservation } from './reservation.ts';
-import { RoomCounter } from './room.ts';
 import { positionsForSpares, refillSpares } from './spares.ts';
 import { Stragglers } from './stragglers.ts';
 import { byPriority, skipAlike, WaitingGangs } from './waiting.ts';
@@ -26,8 +24,6 @@ import type { Next } from './waiting.ts';
 
 /** A policy's answer may depend on the time, so it is asked again this often while a gang waits. */
 const policyRetryMs = 600_000;
-
-const packedTwin = memoize((template: Template): Template => ({ ...template, layout: 'packed' }));
 
 export class GangQueue {
   /** Every gang that has arrived. */
@@ -50,8 +46,6 @@ export class GangQueue {
   readonly #placed = new Set<Gang>();
   /** The elastic gangs that may grow, with the instant at which they may. */
   readonly #growing = new Map<Gang, number>();
-  /** How many pods the empty cluster holds, for the gangs that must fit. */
-  readonly #podsMax = new Map<Template, number>();
   #sparePositions: readonly number[] = [];
   #turns = 0;
   #needsRound = false;
@@ -86,25 +80,16 @@ export class GangQueue {
 
   /** Call it with the run's replicas before any is placed. */
   prepare(replicas: readonly Replica[]): void {
-    const counter = new RoomCounter(this.#cluster);
-    for (const { template, work } of replicas) {
-      if (!work?.gang?.mustFit || this.#podsMax.has(template)) continue;
-      const variants = template.layout === 'apart' ? [template, packedTwin(template)] : [template];
-      for (const each of variants) this.#podsMax.set(each, counter.total(each));
-    }
     if (this.#options.spares > 0) this.#sparePositions = positionsForSpares(this.#cluster, replicas);
   }
 
-  arrive(replica: Replica & { readonly work: Work }): void {
-    const { name = 'task', template, work } = replica;
+  /** A gang that exceeds the whole cluster is rejected on arrival, and so blocks no queue. */
+  arrive(replica: Replica & { readonly work: Work }, isTooLarge: boolean): void {
+    const { name = 'task' } = replica;
     tally(this.#arrivals, name, 1);
-    // On a cluster with fewer nodes than the job had, its pods have to share them.
-    const lacksNodes =
-      template.layout === 'apart' && (work.gang?.size ?? 1) > (this.#podsMax.get(template) ?? Infinity);
-    const fitted = lacksNodes ? { ...replica, template: packedTwin(template) } : replica;
-    const gang = new Gang(this.all.length + 1, this.#arrivals.get(name) ?? 1, fitted, this.#context);
+    const gang = new Gang(this.all.length + 1, this.#arrivals.get(name) ?? 1, replica, this.#context);
     this.all.push(gang);
-    if (gang.podsMin > (this.#podsMax.get(gang.template) ?? Infinity)) gang.end('never-started');
+    if (isTooLarge) gang.end('never-started');
     else this.#file(gang, 0);
   }
 

@@ -70,9 +70,16 @@ export class RoomCounter {
     return total - held;
   }
 
-  /** How many pods fit on all nodes, including spares and whatever the policy says. */
-  total(template: Template): number {
-    return this.#refreshed(template).total;
+  /** How many pods fit, including on spares and whatever the policy says. `within` is as in a `RoomQuery`. */
+  podsMax(template: Template, within: string | undefined): number {
+    const { counts, total } = this.#refreshed(template);
+    if (within === undefined) return total;
+    const { byPosition, numbers } = this.#domainsOf(within);
+    const sums = new Float64Array(numbers.size + 1);
+    for (const [at, domain] of byPosition.entries()) {
+      sums[domain] = (sums[domain] as number) + Math.max(0, counts[at] as number);
+    }
+    return sums.subarray(1).reduce((most, sum) => Math.max(most, sum), 0);
   }
 
   /** The result is the caller's own, and holds until the cluster changes. */

@@ -9,6 +9,7 @@ interface Timer {
 }
 
 export class Clock {
+  /** It must not be set past the next timer. */
   nowMs = 0;
   readonly #endMs: number;
   readonly #timers = new Heap<Timer>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
@@ -35,10 +36,9 @@ export class Clock {
     this.at(this.nowMs + ms, run);
   }
 
-  /** Advances the clock to `ms`, and runs the timers that are due. `ms` must not be later than the next timer. */
-  advanceTo(ms: number): void {
-    this.nowMs = ms;
-    while (this.#timers.peek()?.atMs === ms) this.#timers.pop()?.run();
+  /** Runs the timers that are due now. */
+  runTimers(): void {
+    while (this.#timers.peek()?.atMs === this.nowMs) this.#timers.pop()?.run();
     // The loop also reaches the timers that these set.
     for (const run of this.#immediate) run();
     this.#immediate = [];

@@ -104,9 +104,10 @@ export class Nodes {
   }
 
   planDrain({ node, fromMs, untilMs }: Drain): void {
-    if (untilMs <= 0) return;
+    const { nowMs } = this.#clock;
+    if (untilMs <= nowMs) return;
     const host = this.#pods.host(node);
-    this.#clock.at(Math.max(0, fromMs), () => this.#countDrain(host, 1));
+    this.#clock.at(Math.max(nowMs, fromMs), () => this.#countDrain(host, 1));
     this.#clock.at(untilMs, () => this.#countDrain(host, -1));
   }
 

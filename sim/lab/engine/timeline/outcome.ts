@@ -1,6 +1,7 @@
-// Computes a finished run's metrics, and its detail rows for services, tasks and outages.
+// Computes the metrics of a run's window, and its detail rows for services, tasks and outages.
 
 import { zoneLabel } from '../../../scenario/file/nodes.ts';
+import type { DetailRows } from '../../model/details.ts';
 import type { Measurement } from '../../model/metrics.ts';
 import { rackLabel } from '../../model/types.ts';
 import type { Outage } from '../../model/types.ts';
@@ -9,7 +10,7 @@ import { meanOf } from '../../results/statistics.ts';
 import type { Amounts } from '../cluster.ts';
 import type { Pods } from './pods.ts';
 import { sizeOf, slowdownOf } from './task-summary.ts';
-import { taskMetrics } from './task.ts';
+import type { TaskRecord } from './task.ts';
 import { neededBy, priorityOf } from './types.ts';
 import type { Group } from './types.ts';
 
@@ -26,7 +27,6 @@ export function metricsOf(pods: Pods, capacity: Amounts, endMs: number): Metrics
     needlessEvictions: needless,
     ...(losses > 0 && { recovery: lostMs / losses / 1000 }),
     ...serviceMetrics(pods, (use?.memoryShortage ?? 0) > 0),
-    ...taskMetrics(pods.tasks),
     ...use,
   };
 }
@@ -78,8 +78,8 @@ export function addOutageRows(pods: Pods, outages: readonly Outage[], endMs: num
   }
 }
 
-/** Adds a detail row for each service and task. Call `metricsOf` first, which finalizes the downtimes. */
-export function addFinalRows({ groups, tasks, rows, availability }: Pods): void {
+/** Adds a detail row for each service. Call `metricsOf` first, which finalizes the downtimes. */
+export function addServiceRows({ groups, rows, availability }: Pods): void {
   for (const group of groups.values()) {
     const { name, application, critical = true, minReady } = group.service;
     rows.add('services', {
@@ -96,6 +96,9 @@ export function addFinalRows({ groups, tasks, rows, availability }: Pods): void 
       downtime: availability.downtimeOf(name),
     });
   }
+}
+
+export function addTaskRows(tasks: readonly TaskRecord[], rows: DetailRows): void {
   const seconds = (ms: number | null): number | null => (ms === null ? null : ms / 1000);
   for (const task of tasks) {
     rows.add('tasks', {

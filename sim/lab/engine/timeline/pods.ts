@@ -2,9 +2,10 @@
 // decide when, and this file applies their decisions and records the statistics.
 
 import { tally } from '../../../../actors/leader/scheduler/tally.ts';
+import type { Cell } from '../../../scenario/output/csv.ts';
 import { DetailRows } from '../../model/details.ts';
 import { outcomeAtEnd } from '../../model/outcomes.ts';
-import type { Replica, Template } from '../../model/types.ts';
+import type { Replica, Template, Work } from '../../model/types.ts';
 import { Availability } from '../availability.ts';
 import type { Binding, LabCluster } from '../cluster.ts';
 import { Starter, startTimesFor } from '../starter.ts';
@@ -13,7 +14,7 @@ import type { Clock } from './clock.ts';
 import { Pending } from './pending.ts';
 import { Task } from './task.ts';
 import type { TaskRecord } from './task.ts';
-import { neededBy } from './types.ts';
+import { hasWork, neededBy } from './types.ts';
 import type { Group, Host, Nomination, Slot, SlotOwner, TimelineOptions } from './types.ts';
 import type { Usage } from './usage.ts';
 
@@ -30,6 +31,8 @@ type PodEvent =
   | 'completed'
   | 'left';
 
+const noCosts = { moved: 0, planned: 0, unplaced: 0, losses: 0, lostMs: 0, needless: 0, preempted: 0 };
+
 export class Pods {
   readonly hosts: ReadonlyMap<string, Host>;
   /** Each service's replicas, by the service's name. */
@@ -42,20 +45,22 @@ export class Pods {
   readonly moves = new Map<Slot, { readonly binding: Binding; readonly cancel: Cancel }>();
   /** Nodes that lost a pod or changed otherwise since the last round of scheduling. */
   readonly changed = new Set<string>();
-  readonly tasks: TaskRecord[] = [];
+  /** The tasks with work outside gangs. */
+  readonly tasks: Task[] = [];
   readonly availability = new Availability();
   readonly rows: DetailRows;
-  readonly totals = { events: 0, moved: 0, planned: 0, unplaced: 0, losses: 0, lostMs: 0, needless: 0, preempted: 0 };
+  readonly totals = { events: 0, ...noCosts };
   /** Tracks actual CPU and memory usage. Null unless some pod has usage data besides its requests. */
   usage: Usage | null = null;
   /** The start time of the latest outage. Preemptions are attributed to that outage. */
   latestCause: number | null = null;
   /** The tasks outside gangs that have arrived and not left. */
   openTasks = 0;
-  /** False during the initial placement before time 0, when services start instantly. */
+  /** False during the initial placement, when services start instantly. */
   hasBegun = false;
   readonly #cluster: LabCluster;
   readonly #clock: Clock;
+  readonly #durationMs: number;
   readonly #startTimesOf: (template: Template) => StartTimes;
   readonly #arrivals = new Map<string, number>();
   readonly #owners = new Map<Binding, Slot>();
@@ -63,6 +68,7 @@ export class Pods {
   constructor(cluster: LabCluster, clock: Clock, options: TimelineOptions) {
     this.#cluster = cluster;
     this.#clock = clock;
+    this.#durationMs = options.durationMs;
     this.#startTimesOf = startTimesFor(options.images ?? [], options.startupMs);
     this.rows = new DetailRows(options.rowsMax ?? 0);
     const hosts = cluster.nodes.map((node): Host => ({
@@ -116,6 +122,17 @@ export class Pods {
     this.#clock.at(untilMs, () => this.#leave(slot));
   }
 
+  /** Ends a task on arrival, because it exceeds the whole cluster. */
+  reject({ work, name = 'task' }: Replica & { readonly work: Work }): void {
+    const { nowMs } = this.#clock;
+    tally(this.#arrivals, name, 1);
+    const task = new Task(name, this.#arrivals.get(name) ?? 1, work, nowMs);
+    task.end(nowMs, 'never-started');
+    this.tasks.push(task);
+    this.totals.unplaced += 1;
+    for (const event of ['arrived', 'never-started']) this.addEvent({ event, name, replica: task.number });
+  }
+
   /** Makes a replica for a gang, which counts it as wanted, and binds it. */
   joinGang(gang: SlotOwner, name: string, number: number, template: Template): Slot {
     return newSlot({ name, number, template, group: null, task: null, gang });
@@ -153,7 +170,7 @@ export class Pods {
     this.#record(slot, event, slot.binding?.node, reason);
     this.#setReady(slot, false, cause);
     this.#unbind(slot);
-    slot.restsUntilMs = 0;
+    slot.restsUntilMs = -Infinity;
     if (slot.gang === null) this.pending.add(slot);
     else slot.gang.notice(slot);
   }
@@ -234,16 +251,36 @@ export class Pods {
     return nomination.node;
   }
 
-  /**
-   * Finalizes the statistics at the end of a run. For a replica that is still down, the time until the end of the run
-   * is counted.
-   */
-  finish(): void {
-    for (const slot of this.slots) {
-      this.#completeIfDue(slot);
-      this.#endLoss(slot);
-      slot.task?.end(this.#clock.nowMs, outcomeAtEnd(slot.ready || slot.starting !== null, slot.task.startedMs));
+  /** Records that an outage stopped or slowed the pod, if that is a task's. */
+  noteHit(slot: Slot, cause: number | null): void {
+    if (hasWork(slot)) this.availability.ledger.charge('workLost', cause, 1);
+  }
+
+  /** The rows end with the window. They include the warm-up, which decides the state at time 0. */
+  addEvent(row: Readonly<Record<string, Cell | undefined>>): void {
+    const { nowMs } = this.#clock;
+    if (nowMs < this.#durationMs) this.rows.add('events', { time: nowMs / 1000, ...row });
+  }
+
+  /** Forgets the costs of the warm-up. */
+  openWindow(): void {
+    Object.assign(this.totals, noCosts);
+    this.availability.ledger.clear();
+  }
+
+  /** For a replica that is still down, counts the time so far. */
+  closeWindow(): void {
+    for (const slot of this.slots) this.#countLoss(slot);
+  }
+
+  /** The records of the open tasks, as if they ended now. */
+  cutOffTasks(): Map<Task, TaskRecord> {
+    const records = new Map<Task, TaskRecord>();
+    for (const { task, ready, starting } of this.slots) {
+      if (task === null) continue;
+      records.set(task, task.cutOff(this.#clock.nowMs, outcomeAtEnd(ready || starting !== null, task.startedMs)));
     }
+    return records;
   }
 
   #groupOf(template: Template): Group | null {
@@ -328,6 +365,7 @@ export class Pods {
       slot.lostAtMs = nowMs;
       slot.cause = cause;
       slot.task?.pause(nowMs);
+      this.noteHit(slot, cause);
       return;
     }
     this.#endLoss(slot);
@@ -337,17 +375,21 @@ export class Pods {
   }
 
   #endLoss(slot: Slot): void {
-    if (slot.lostAtMs === null) return;
+    this.#countLoss(slot);
+    slot.lostAtMs = null;
+  }
+
+  #countLoss(slot: Slot): void {
+    if (slot.lostAtMs === null || slot.lostAtMs < 0) return;
     const ms = this.#clock.nowMs - slot.lostAtMs;
     this.totals.losses += 1;
     this.totals.lostMs += ms;
     this.availability.ledger.charge('unavailability', slot.cause, ms);
-    slot.lostAtMs = null;
   }
 
   #record({ name, number, binding }: Slot, event: PodEvent, node = binding?.node, reason?: string): void {
     this.totals.events += 1;
-    this.rows.add('events', { time: this.#clock.nowMs / 1000, event, name, replica: number, node, reason });
+    this.addEvent({ event, name, replica: number, node, reason });
   }
 }
 
@@ -375,6 +417,6 @@ function newSlot(given: Pick<Slot, 'name' | 'number' | 'template' | 'group' | 't
     ready: false,
     cause: null,
     lostAtMs: null,
-    restsUntilMs: 0,
+    restsUntilMs: -Infinity,
   };
 }

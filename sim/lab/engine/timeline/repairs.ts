@@ -60,7 +60,7 @@ export class Repairs {
     this.#eventsSeen = totals.events;
     if (this.#state === 'paused' && this.#roundsLeft > 0) {
       this.#state = 'waiting';
-      this.#clock.after(this.#intervalMs - (this.#clock.nowMs % this.#intervalMs), () => {
+      this.#clock.at((Math.floor(this.#clock.nowMs / this.#intervalMs) + 1) * this.#intervalMs, () => {
         this.#state = 'due';
       });
     }

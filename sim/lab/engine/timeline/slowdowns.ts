@@ -18,11 +18,12 @@ export class Slowdowns {
     this.#pods = pods;
   }
 
-  plan({ node, fromMs, untilMs, factor = 1 }: Outage): void {
+  plan({ node, fromMs, untilMs, factor = 1, sinceMs = fromMs }: Outage): void {
     const host = this.#pods.host(node);
     const factors = this.#factors.get(host) ?? [];
     this.#factors.set(host, factors);
-    this.#clock.at(Math.max(0, fromMs), () => {
+    this.#clock.at(Math.max(this.#clock.nowMs, fromMs), () => {
+      for (const slot of host.slots) this.#pods.noteHit(slot, sinceMs);
       factors.push(factor);
       this.#apply(host, factors);
     });

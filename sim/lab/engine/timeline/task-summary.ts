@@ -5,7 +5,7 @@ import { namesShownMax, outcomes, sizeClassOf, stages } from '../../model/outcom
 import type { Spread, TaskGroup, TaskSummary } from '../../model/outcomes.ts';
 import { pack } from '../../model/packed.ts';
 import { meanOf, percentilesOf } from '../../results/statistics.ts';
-import { waitsMsOf } from './task.ts';
+import { admitted, timesUntilMs } from './task.ts';
 import type { TaskRecord } from './task.ts';
 
 export type TaskTimes = Pick<
@@ -48,14 +48,14 @@ function stageOf({ outcome, startedMs }: TaskTimes): number {
 function groupOf(sizeClass: number | null, tasks: readonly TaskTimes[]): TaskGroup {
   const counts = Object.fromEntries(outcomes.map((outcome) => [outcome, 0])) as TaskGroup['counts'];
   for (const { outcome } of tasks) counts[outcome] += 1;
-  const waits = waitsMsOf(tasks).map((ms) => ms / 1000);
-  const slowdowns = tasks.map(slowdownOf).filter((slowdown) => slowdown !== null);
+  const waits = timesUntilMs(tasks, 'startedMs').map((ms) => ms / 1000);
+  const slowdowns = admitted(tasks).map(slowdownOf);
   return {
     sizeClass,
     tasks: tasks.length,
     counts,
     ...(waits.length > 0 && { wait: spreadOf(waits) }),
-    ...(slowdowns.length > 0 && { slowdown: spreadOf(slowdowns) }),
+    ...(slowdowns.length > 0 && slowdowns.every((each) => each !== null) && { slowdown: spreadOf(slowdowns) }),
   };
 }
 

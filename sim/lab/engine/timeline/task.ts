@@ -10,7 +10,7 @@ import { Pace } from './pace.ts';
 
 /** What the results say about a task or a gang. */
 export type TaskRecord = Readonly<
-  Omit<Task, 'dueMs' | 'isDue' | 'resume' | 'changeSpeed' | 'pause' | 'interrupt' | 'end'>
+  Omit<Task, 'dueMs' | 'isDue' | 'resume' | 'changeSpeed' | 'pause' | 'interrupt' | 'end' | 'cutOff'>
 >;
 
 export class Task {
@@ -20,7 +20,7 @@ export class Task {
   readonly arrivedMs: number;
   startedMs: number | null = null;
   completedMs: number | null = null;
-  /** When the task completed or was cancelled, or else when the run ended. */
+  /** When the task completed or was cancelled, or else when it was cut off. */
   endedMs: number | null = null;
   /**
    * `ranMs` is the total running time of all attempts. `lostMs` is the time that interrupted attempts ran after their
@@ -97,26 +97,41 @@ export class Task {
     this.endedMs ??= nowMs;
   }
 
+  /** The record of an open task, as if it ended now. The task itself goes on. */
+  cutOff(nowMs: number, ifUnfinished: Outcome): TaskRecord {
+    const copy = Object.assign(new Task(this.name, this.number, this.work, this.arrivedMs), this);
+    copy.#savedMs = this.#savedMs;
+    copy.#attemptMs = this.#attemptMs;
+    copy.#running = this.#running;
+    copy.end(nowMs, ifUnfinished);
+    return copy;
+  }
+
   #restoreMs(): number {
     return this.#savedMs === 0 ? 0 : (this.work.checkpoint?.restore ?? 0);
   }
 }
 
-/** A task that never started counts as waiting until it ended. One that was rejected on arrival has no wait. */
-export const waitsMsOf = (tasks: readonly Pick<Task, 'outcome' | 'startedMs' | 'endedMs' | 'arrivedMs'>[]): number[] =>
-  tasks
-    .filter(({ outcome, endedMs, arrivedMs }) => outcome !== 'never-started' || endedMs !== arrivedMs)
-    .map(({ startedMs, endedMs, arrivedMs }) => (startedMs ?? endedMs ?? arrivedMs) - arrivedMs);
+type Fate = Pick<Task, 'outcome' | 'arrivedMs' | 'startedMs' | 'completedMs' | 'endedMs'>;
 
-/** From the first arrival to the last end. Undefined if the run ended first. */
-export function makespanMsOf(tasks: readonly Pick<Task, 'outcome' | 'endedMs' | 'arrivedMs'>[]): number | undefined {
+/** Leaves out the tasks that exceed the whole cluster, and so were rejected on arrival. */
+export const admitted = <T extends Fate>(tasks: readonly T[]): T[] =>
+  tasks.filter(({ outcome, endedMs, arrivedMs }) => outcome !== 'never-started' || endedMs !== arrivedMs);
+
+/** Each task's time from its arrival. Empty if some task never got there, because the rest are the lucky ones. */
+export function timesUntilMs(tasks: readonly Fate[], event: 'startedMs' | 'completedMs'): number[] {
+  const own = admitted(tasks);
+  return own.some((task) => task[event] === null) ? [] : own.map((task) => (task[event] as number) - task.arrivedMs);
+}
+
+/** From the first arrival to the last completion. Undefined unless all tasks completed. */
+export function makespanMsOf(tasks: readonly Fate[]): number | undefined {
   let firstMs = Infinity;
   let lastMs = -Infinity;
-  for (const { outcome, arrivedMs, endedMs } of tasks) {
-    if (outcome === 'never-started' && endedMs === arrivedMs) continue;
-    if (outcome === 'never-started' || outcome === 'running' || outcome === 'stuck') return undefined;
+  for (const { arrivedMs, completedMs } of admitted(tasks)) {
+    if (completedMs === null) return undefined;
     firstMs = Math.min(firstMs, arrivedMs);
-    lastMs = Math.max(lastMs, endedMs ?? arrivedMs);
+    lastMs = Math.max(lastMs, completedMs);
   }
   return lastMs > firstMs ? lastMs - firstMs : undefined;
 }
@@ -129,16 +144,13 @@ export function slownessMetrics(tasks: readonly TaskRecord[]): Measurement['metr
   };
 }
 
-/** Computes the tasks' metrics. Call `end` on each task first. */
 export function taskMetrics(tasks: readonly TaskRecord[]): Measurement['metrics'] {
   if (tasks.length === 0) return {};
-  const waits = waitsMsOf(tasks);
-  const completions = tasks.flatMap(({ completedMs, arrivedMs }) =>
-    completedMs === null ? [] : completedMs - arrivedMs,
-  );
+  const waits = timesUntilMs(tasks, 'startedMs');
+  const completions = timesUntilMs(tasks, 'completedMs');
   const ranMs = meanOf(tasks.map((task) => task.ranMs));
   return {
-    tasksCompleted: (100 * completions.length) / tasks.length,
+    tasksCompleted: (100 * tasks.filter(({ outcome }) => outcome === 'completed').length) / tasks.length,
     ...(waits.length > 0 && { waitingTime: meanOf(waits) / 1000 }),
     ...(completions.length > 0 && { completionTime: meanOf(completions) / 1000 }),
     workLost: ranMs === 0 ? 0 : (100 * meanOf(tasks.map((task) => task.lostMs))) / ranMs,

@@ -6,14 +6,17 @@ import type { ScenarioNode } from '../../../scenario/file/nodes.ts';
 import type { TaskPolicy } from '../../../world/policy/lab-policy.ts';
 import type { RowsMax } from '../../model/details.ts';
 import type { ExperimentSpec } from '../../model/schema.ts';
-import type { Discipline, Drain, GangShape, Service, Template } from '../../model/types.ts';
+import type { Discipline, Drain, GangShape, Outage, Replica, Service, Template } from '../../model/types.ts';
 import type { Binding } from '../cluster.ts';
 import type { FailureHistory } from '../history.ts';
 import type { Cancel, Concurrency, Starter } from '../starter.ts';
 import type { Task } from './task.ts';
 
 export interface TimelineOptions {
+  /** The length of the window, which begins at time 0. */
   readonly durationMs: number;
+  /** Without this, the run ends with its window. */
+  readonly sequel?: Sequel | undefined;
   /** End with the last task, if that is before the end of the duration. */
   readonly stopsWhenDone?: boolean | undefined;
   readonly startupMs: number;
@@ -37,6 +40,16 @@ export interface TimelineOptions {
   readonly queue?: QueueOptions | undefined;
   /** Filled during the run, for the policy to read. */
   readonly history?: FailureHistory | undefined;
+}
+
+/** What happens after the window, while the run follows the tasks that arrived in it. */
+export interface Sequel {
+  /** The run gives up at this time. */
+  readonly limitMs: number;
+  /** Whether the workload has tasks with work that arrive before or after the window. */
+  readonly hasOtherTasks: boolean;
+  /** Draws what begins in this stretch of time. Null if that is more than a run may hold. */
+  draw(fromMs: number, untilMs: number): { replicas: readonly Replica[]; outages: readonly Outage[] } | null;
 }
 
 export interface QueueOptions extends TaskPolicy {

@@ -51,7 +51,7 @@ export class Usage {
       this.#busyMs += nowMs - load.sinceMs;
       for (const resource of usedResources) this.#integrate(load, resource, nowMs);
     }
-    load.sinceMs = nowMs;
+    load.sinceMs = Math.max(0, nowMs);
   }
 
   #integrate({ node, running, sinceMs }: Load, resource: Resource, untilMs: number): void {

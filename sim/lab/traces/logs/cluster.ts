@@ -33,6 +33,7 @@ export function loggedNodes(jobs: readonly LoggedJob[], file: string, files: Log
   const names = [...byHost.keys()].sort();
   const hosted = names.map((name) => byHost.get(name) ?? []);
   const cores = capacitiesOf(hosted, (job) => job.cpuMilli).map((milli) => Math.ceil(milli / 1000));
+  const memoryMi = capacitiesOf(hosted, (job) => job.memoryMi ?? 0);
   const gpus = capacitiesOf(hosted, (job) => job.gpus);
   const size = `${plural(names.length, 'node')}, ${plural(sum(cores), 'core')} and ${plural(sum(gpus), 'GPU')}`;
   files.note(`The jobs of ${file} suggest a cluster of ${size}. If that is wrong, give the real size.`);
@@ -43,7 +44,7 @@ export function loggedNodes(jobs: readonly LoggedJob[], file: string, files: Log
     const capacity = capacityOf({
       cpu,
       pods: cpu,
-      memory: '1Ti',
+      memory: memoryMi[at] ? `${memoryMi[at]}Mi` : '1Ti',
       ...(gpus[at] !== 0 && { [gpuResource]: `${gpus[at]}` }),
     });
     return { name, group: 'trace', capacity, labels: { [hostnameLabel]: name }, taints: [] };

@@ -24,6 +24,8 @@ export interface LoggedJob {
   readonly wasInterrupted?: boolean;
   /** Of each pod. */
   readonly cpuMilli: number;
+  /** Absent if the log doesn't say. */
+  readonly memoryMi?: number;
   readonly gpus: number;
   readonly labels: Readonly<Record<string, string>>;
   /** Where it ran, as a hostlist of Slurm's. */

@@ -154,12 +154,16 @@ function limitOf(row: Row): number | undefined {
   return limitMs === 0 ? Infinity : limitMs;
 }
 
-function sizeOf(row: Row, remarks: string[]): Pick<LoggedJob, 'pods' | 'hasNodes' | 'cpuMilli' | 'gpus'> | null {
+function sizeOf(
+  row: Row,
+  remarks: string[],
+): Pick<LoggedJob, 'pods' | 'hasNodes' | 'cpuMilli' | 'memoryMi' | 'gpus'> | null {
   const nodes = countIn(row, columnOf(row, nodeColumns)) || tresIn(row, /^node$/);
   const cpus = countIn(row, columnOf(row, cpuColumns)) || tresIn(row, /^cpu$/);
   const isWhole = !isCutOff(row.text(columnOf(row, tresColumns)));
-  if (!isWhole) remarks.push('the list of resources is cut off, so the job gets no GPUs');
+  if (!isWhole) remarks.push('the list of resources is cut off, so the job gets no GPUs or memory');
   const gpus = isWhole ? tresIn(row, /^gres\/gpu$/) || tresIn(row, /^gres\/gpu:/) : 0;
+  const memoryMi = isWhole ? memoryMiIn(row) : 0;
   const pods = nodes || cpus;
   if (pods === 0) return null;
   if (pods > labLimits.gangPodsMax)
@@ -171,8 +175,19 @@ function sizeOf(row: Row, remarks: string[]): Pick<LoggedJob, 'pods' | 'hasNodes
     pods,
     hasNodes: nodes > 0,
     cpuMilli: Math.floor((1000 * Math.max(cpus, pods)) / pods),
+    ...(memoryMi > 0 && { memoryMi: Math.floor(memoryMi / pods) }),
     gpus: Math.ceil(gpus / pods),
   };
+}
+
+/** The whole job's memory. Slurm's units are powers of 1,024, and a plain number counts megabytes. */
+function memoryMiIn(row: Row): number {
+  const column = columnOf(row, tresColumns);
+  const value = /(?:^|,)mem=([^,]*)/.exec(row.text(column))?.[1];
+  if (value === undefined) return 0;
+  const [, amount = '', unit = ''] =
+    /^(\d{1,15}(?:\.\d+)?)([KMGTP]?)$/.exec(value) ?? row.refuse(column, 'an amount such as 64G for mem');
+  return Number(amount) * 1024 ** ('KMGTP'.indexOf(unit || 'M') - 1);
 }
 
 /** Sums the matching entries of a list of trackable resources, such as `cpu=8,gres/gpu=2,node=1`. */
