@@ -43,9 +43,9 @@ export function busyboxFiles(commands: readonly string[] = applets): ReturnType<
 }
 
 /** Makes the image of Debian's static busybox in the engine, under `name`; its id. */
-export async function makeBusybox(docker: Dockerode, name = busybox): Promise<string> {
+export async function makeBusybox(docker: Dockerode, name = busybox, changes: readonly string[] = []): Promise<string> {
   const progress = await docker.importImage(Readable.from(busyboxFiles()), {
-    repo: name, changes: ['ENV PATH=/bin', 'CMD ["/bin/sh"]'],
+    repo: name, changes: ['ENV PATH=/bin', 'CMD ["/bin/sh"]', ...changes],
   });
   await finished(docker, progress);
   return (await docker.getImage(name).inspect()).Id;

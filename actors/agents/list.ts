@@ -21,6 +21,7 @@ import { createPodNetworkAgent } from './podnetwork/agent.ts';
 import { createReplicatedVolumeAgent } from './replicated/agent.ts';
 import { createRestartNotice } from './restart-notice.ts';
 import { createServiceAgent } from './service/agent.ts';
+import { createStrayDatabaseAgent } from './stray-databases.ts';
 import { createVolumeTaskAgent } from './volume-tasks/agent.ts';
 
 export const agentList = {
@@ -43,6 +44,7 @@ export const agentList = {
   reclaimer: { create: createReclaimer },
   'deleted-volumes': { create: createDeletedVolumeAgent },
   'claim-meter': { create: createClaimMeter },
+  'stray-databases': { create: createStrayDatabaseAgent },
   images: { create: createImageAgent },
   'spare-images': { create: createSpareAgent },
   'volume-tasks': { create: createVolumeTaskAgent },

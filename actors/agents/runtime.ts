@@ -28,6 +28,7 @@ const operations: Readonly<Record<RuntimeCall['call'], string>> = {
   'stop-container': 'stop_container', 'remove-container': 'remove_container',
   'stop-sandbox': 'stop_podsandbox', 'remove-sandbox': 'remove_podsandbox',
   list: 'list_containers', usage: 'list_container_stats', 'update-container': 'update_container',
+  'image-volumes': 'image_status', 'written-files': 'container_status',
   'list-images': 'list_images', 'remove-image': 'remove_image',
 };
 

@@ -455,6 +455,10 @@ export const keyTable = {
     is: 'label', on: ['Job', 'Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The CronJob of the [scheduled command](../guides/schedules.md) that it is a run of.',
   },
+  'scratch': {
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,
+    help: "A compose service's paths, separated by commas, in which a database is only a cache.",
+  },
   'seeds-volumes': {
     is: 'annotation', on: ['Job'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'In the output of `shoal deploy --print --nodes`: the Job fills new volumes with the files of an image.',

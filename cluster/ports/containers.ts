@@ -38,6 +38,9 @@ export type RuntimeCall =
   | ({ readonly call: 'pull' } & ImageRequest)
   /** Is the image here? Completion's `value` is its id, or '' if not. With `inspect`, it is an `InspectedImage` in JSON. */
   | ({ readonly call: 'image'; readonly inspect?: true } & ImageRequest)
+  /** Completion's `value` has the paths of the image's `VOLUME` instructions, in JSON. */
+  | { readonly call: 'image-volumes'; readonly image: string }
+  | WrittenFilesCall
   | { readonly call: 'create-sandbox'; readonly sandbox: SandboxSpec }
   | { readonly call: 'create-container'; readonly container: ContainerSpec }
   | { readonly call: 'start-container'; readonly id: string }
@@ -61,6 +64,16 @@ export type RuntimeCall =
   | { readonly call: 'list-images'; readonly all?: true }
   /** Removes one of those images. Fails if a container uses it. */
   | { readonly call: 'remove-image'; readonly id: string };
+
+/** Completion's `value` has the paths, in JSON, of files outside the running container's mounts. */
+export interface WrittenFilesCall {
+  readonly call: 'written-files';
+  readonly id: string;
+  /** A file's name must match one of these. */
+  readonly globs: readonly string[];
+  /** It must have been written since then, by the wall clock. */
+  readonly sinceMs: number;
+}
 
 /** What a pod may pull with. A spare of a private image counts as absent for a pod that couldn't pull it. */
 export interface PullAccess {

@@ -11,6 +11,8 @@ export interface EngineCapabilities {
   readonly hostPrograms: boolean;
   /** Separates containers from the host, and so can apply security contexts, profiles and sysctls. */
   readonly isolation: boolean;
+  /** Mounts an unnamed volume at each `VOLUME` of an image, unless something else is mounted at that very path. */
+  readonly imageVolumes: boolean;
   /** Has handlers for RuntimeClasses. */
   readonly runtimeHandlers: boolean;
   readonly pidLimits: boolean;
@@ -31,11 +33,12 @@ const containerEngine: EngineCapabilities = {
   images: true,
   hostPrograms: false,
   isolation: true,
+  imageVolumes: true,
   runtimeHandlers: true,
   pidLimits: true,
   cgroupsById: true,
 };
-const unrestricted: EngineCapabilities = { ...containerEngine, hostPrograms: true };
+const unrestricted: EngineCapabilities = { ...containerEngine, hostPrograms: true, imageVolumes: false };
 
 const declared = new Map<string | undefined, EngineCapabilities>(
   Object.entries({
@@ -45,6 +48,7 @@ const declared = new Map<string | undefined, EngineCapabilities>(
       images: false,
       hostPrograms: true,
       isolation: false,
+      imageVolumes: false,
       runtimeHandlers: false,
       pidLimits: false,
       cgroupsById: false,
@@ -54,6 +58,7 @@ const declared = new Map<string | undefined, EngineCapabilities>(
       images: false,
       hostPrograms: false,
       isolation: false,
+      imageVolumes: false,
       runtimeHandlers: false,
       pidLimits: false,
       cgroupsById: false,

@@ -180,6 +180,14 @@ export const problemKinds = {
     fix: 'Read the logs of its last Job. Correct the CronJob, or suspend it.',
     page: 'operating/health.md#applications',
   },
+  DatabaseOutsideVolumes: {
+    severity: 'warning',
+    headline: '% keeps a database outside its volumes',
+    rest: more.applications,
+    meaning: "A compose service has written a database to its container's own files, which go with the container.",
+    fix: 'Give that folder a volume, or list it in `x-shoal.scratch` if it is only a cache.',
+    page: 'reference/deploying.md#databases-outside-volumes',
+  },
   DataSetAside: {
     severity: 'warning',
     headline: 'Data of % was set aside',

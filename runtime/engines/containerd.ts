@@ -12,7 +12,7 @@ import { engineFiles } from './containerd/engine-files.ts';
 import { ExecProcesses } from './containerd/exec-processes.ts';
 import { beginFlow } from './containerd/flows.ts';
 import { containerdImageDisk } from './containerd/image-disk.ts';
-import { containerdImages, inspectImage } from './containerd/images.ts';
+import { containerdImages, imageVolumes, inspectImage } from './containerd/images.ts';
 import { LogFiles } from './containerd/log-files.ts';
 import { Sandboxes } from './containerd/sandboxes.ts';
 import type { SandboxOptions } from './containerd/sandboxes.ts';
@@ -31,6 +31,7 @@ import type { EngineFiles } from '../storage/volumes/node-storage.ts';
 import { openPulledImages } from './images/pulled-images.ts';
 import { warnOfFallback } from './shared/log-rotation.ts';
 import type { PodLogs } from './shared/pod-logs.ts';
+import { writtenFiles } from './shared/written-files.ts';
 
 export interface ContainerdOptions extends SandboxOptions {
   /** Default: /run/containerd/containerd.sock. */
@@ -76,6 +77,10 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
       case 'image':
         if (call.spare !== undefined && !(await sandboxes.hasImage())) return { value: '' };
         return { value: await (call.inspect ? inspectImage(cri, ofPods.local(call.image)) : ofPods.find(call)) };
+      case 'image-volumes':
+        return { value: await imageVolumes(cri, ofPods.local(call.image)) };
+      case 'written-files':
+        return { value: await writtenFiles(await containers.pidOf(call.id), call) };
       case 'list-images':
         return { value: '', images: await (call.all ? allImages(images) : removableImages(images)) };
       case 'remove-image':

@@ -18,7 +18,7 @@ import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { dockerImageDisk } from './docker/image-disk.ts';
 import { DamagedImage } from './images/damaged-image.ts';
-import { dockerImages, inspectImage, repoDigestsOf } from './docker/images.ts';
+import { dockerImages, imageVolumes, inspectImage, repoDigestsOf } from './docker/images.ts';
 import { hostnameMounts, removeHostnameFile } from './docker/hostname-file.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
@@ -52,6 +52,7 @@ import { startingIn } from './shared/namespace-cgroup.ts';
 import { weighPodOf } from './shared/pod-cgroup.ts';
 import type { Thresholds } from '../../cluster/ports/pressure.ts';
 import { graceSecondsOf } from './shared/grace.ts';
+import { writtenFiles } from './shared/written-files.ts';
 
 export interface DockerOptions {
   /** The engine's socket; default: DOCKER_HOST or /var/run/docker.sock. */
@@ -146,6 +147,8 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
   switch (call.call) {
     case 'pull': return machine.images.pull(call, signal);
     case 'image': return { value: await (call.inspect ? inspectImage(docker, machine.images.local(call.image)) : machine.images.find(call)) };
+    case 'image-volumes': return { value: await imageVolumes(docker, machine.images.local(call.image)) };
+    case 'written-files': return { value: await writtenFiles((await docker.getContainer(call.id).inspect()).State.Pid, call) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);
     case 'start-container': return start(machine, call.id);

@@ -216,6 +216,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
         return { value: call.id, container: container.fact() };
       }
       // This runtime never pulls an image.
+      case 'image-volumes': case 'written-files': return { value: '[]' };
       case 'list-images': return { value: '', images: [] };
       case 'remove-image': return { value: call.id };
       default: return unreachable(call);

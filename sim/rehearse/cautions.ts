@@ -13,7 +13,7 @@ export function cautionsOf({ traits, platform }: Snapshot, { applications, trial
     const weaknesses = impactsOn(id, trials).filter(
       ({ outcome }) => isWeakness(outcome) && outcome.obstacle !== 'dependency',
     );
-    const cautions: string[] = [];
+    const cautions = platform !== 'shoal' && traits[id]?.hidesVolume === true ? [hiddenVolumeCaution(name)] : [];
     if (data?.isCertain) {
       cautions.push(
         `${name} keeps its data in ${data.place}. ${data.staysOnNode ? 'A move to another node leaves it behind' : 'Any restart of its pod erases it'}:` +
@@ -59,3 +59,7 @@ export function cautionsOf({ traits, platform }: Snapshot, { applications, trial
     return cautions;
   });
 }
+
+const hiddenVolumeCaution = (name: string): string =>
+  `${name} keeps its data in its image's VOLUME /var/lib/postgresql/data, which hides the volume mounted above it. ` +
+  'Any restart of its container erases it: back it up first, then mount the volume at that path.';

@@ -27,6 +27,7 @@ import { engineContract, engineHarness, engineTests, exited, exportContract, lau
 import { podNetworkContract } from './pod-network.ts';
 import { pullContract } from './pulls.ts';
 import { podCgroupContract } from './pod-cgroups.ts';
+import { busybox } from '../docker.ts';
 import { until } from '../until.ts';
 
 const register = needingContainerd(test);
@@ -305,6 +306,18 @@ it('pulls with the credential that works, and removes only what it pulled', asyn
   );
   await call({ call: 'remove-image', id });
   assert.is((await call({ call: 'image', image })).value, '');
+});
+
+it("lists an image's volumes, and the files that a container has written", async (harness) => {
+  const id = await launch(
+    harness,
+    'echo x >/a.db; echo x >/b.txt; echo x >/old.db; busybox touch -t 200001010000 /old.db; : >/empty.db; echo x >/z.db; sleep 600',
+  );
+  const written = async () =>
+    JSON.parse((await harness.call({ call: 'written-files', id, globs: ['*.db'], sinceMs: 1e12 })).value);
+  await until('the last file', async () => (await written()).includes('/z.db'));
+  assert.equal((await written()).sort(), ['/a.db', '/z.db']);
+  assert.is((await harness.call({ call: 'image-volumes', image: busybox })).value, '[]');
 });
 
 it("after containerd restarts, a pod is still there and its sandbox's death is noticed", async (harness) => {

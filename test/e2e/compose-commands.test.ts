@@ -133,6 +133,8 @@ withCompose('data moves in from Compose and out again, and an interrupted import
   await compose.ok('up', '-d');
   await compose.ok('exec', '-T', 'db', 'sh', '-c', 'echo compose > /data/rows');
   assert.match(await refusal(shoal, 'data', 'import', 'data'), 'docker compose stop');
+  await compose.ok('exec', '-T', 'db', 'sh', '-c', 'echo rows > /app.sqlite3');
+  assert.match(await refusal(shoal, 'data', 'import'), /db keeps a database in \/app.sqlite3[^]*Nothing was imported/);
   await compose.ok('stop');
   await shoal.ok('data', 'import', './files');
   await shoal.ok('data', 'export', './files', 'files.tar');

@@ -254,6 +254,53 @@ step(
   needingRegistry(test, register),
 );
 
+step("an image's VOLUME inside a claim's mount is on the claim", async ({ peers: [peer] }) => {
+  const declaring = 'shoal.test/declares-volume:1';
+  await makeBusybox(docker, declaring, ['VOLUME /var/lib/db/data']);
+  images.push(declaring);
+  await create(peer, 'PersistentVolumeClaim', 'above', {
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+  });
+  const start = async (name, container) => {
+    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'above' } }];
+    await createPod(peer, name, container, { securityContext: { runAsUser: 1000 }, volumes });
+    await reaches(peer, name, running);
+  };
+  await start('writer', {
+    image: declaring,
+    volumeMounts: [{ name: 'data', mountPath: '/var/lib/db/', subPath: 'db' }],
+  });
+  // As initdb does.
+  await run(peer, 'writer', 'busybox chmod 700 /var/lib/db/data && echo rows >/var/lib/db/data/table');
+  await peer.kubectlOk('delete', 'pod', 'writer');
+  await start('reader', { volumeMounts: [{ name: 'data', mountPath: '/claim' }] });
+  assert.match(await run(peer, 'reader', 'busybox cat /claim/db/data/table'), 'rows');
+  await peer.kubectlOk('delete', 'pod', 'reader');
+});
+
+step("a service's database outside its volumes is a problem, and its caches are none", async ({ peers: [peer] }) => {
+  const labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'wiki' };
+  const files = '/app/data/wiki.db /app/.cache/pages.db /mounted/kept.db';
+  const script = `busybox mkdir -p /app/data /app/.cache; for f in ${files}; do echo x >$f; done; exec sleep 600`;
+  const container = {
+    name: 'wiki',
+    image,
+    command: ['sh', '-c', script],
+    volumeMounts: [{ name: 'v', mountPath: '/mounted' }],
+  };
+  const spec = { terminationGracePeriodSeconds: 1, containers: [container], volumes: [{ name: 'v' }] };
+  await peer.api.json('POST', '/apis/apps/v1/namespaces/default/deployments', {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'wiki' },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  });
+  const status = async () => (await peer.api.send('GET', '/shoal/v1/status')).body;
+  await until('the problem', async () => (await status()).includes('DatabaseOutsideVolumes'), waitMs);
+  assert.match(await status(), 'wiki keeps a database in /app/data/wiki.db, outside its volumes');
+  await peer.kubectlOk('delete', 'deployment', 'wiki');
+});
+
 step(
   'a replicated claim enforces its size, and is mounted again after its device has failed',
   async ({ peers: [peer] }) => {

@@ -34,6 +34,7 @@ import type { Problem } from '../../peer/status.ts';
 import { choreProblems } from './nodes/chore-problems.ts';
 import { refusedTemplates } from './refused-templates.ts';
 import { limitProblems } from './nodes/limit-problems.ts';
+import { strayDatabaseProblems } from './volumes/stray-database-problems.ts';
 
 export type { Problem };
 
@@ -75,6 +76,7 @@ export function problemsOf(
     ...from('leftovers', () => leftoverProblems(state)),
     ...from('qemu', () => qemuProblems(state)),
     ...from('claims', () => claimProblems(state)),
+    ...from('stray databases', () => strayDatabaseProblems(state)),
     ...from('limits', () => limitProblems(state)),
     ...from('images', () => imageProblems(state)),
     ...from('grants', () => grantProblems(state)),

@@ -102,6 +102,25 @@ export const runsQuorum = (spec: PodSpec): boolean =>
 export const runsMajorityVote = (spec: PodSpec): boolean =>
   spec.containers.map(programOf).some((program) => majorityPrograms.test(program));
 
+/**
+ * Whether it runs PostgreSQL up to 17 with a volume where version 18 wants it. The image's `VOLUME` lies below that,
+ * so Kubernetes gives the data an unnamed volume instead.
+ */
+export function hidesPostgresVolume({ containers }: PodSpec): boolean {
+  return containers.some((container) => {
+    const { image, env = [], volumeMounts = [] } = container;
+    const paths = volumeMounts.map(({ mountPath }) => mountPath.replace(/\/$/, ''));
+    const dataDir = env.find(({ name }) => name === 'PGDATA')?.value ?? '/var/lib/postgresql/data';
+    return (
+      /^(postgres|postgis|pgvector)$/.test(programOf(container)) &&
+      /:(pg)?(9|1[0-7])\b[^/]*$/.test(image.replace(/@.*/, '')) &&
+      `${dataDir}/`.startsWith('/var/lib/postgresql/data/') &&
+      paths.includes('/var/lib/postgresql') &&
+      !paths.some((path) => path.startsWith('/var/lib/postgresql/data'))
+    );
+  });
+}
+
 /** Paths of the system itself, which say nothing about a particular node. */
 export const isOnEveryNode = (path: string): boolean =>
   /^\/($|(proc|sys|run|tmp|dev\/shm|var\/(run|log|tmp|cache)|(usr\/)?lib\/modules|var\/lib\/(kubelet|docker|containerd)|(etc|opt)\/cni|etc\/(localtime|timezone|machine-id|ssl|pki)|usr\/share)(\/|$))/.test(

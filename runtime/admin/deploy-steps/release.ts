@@ -74,6 +74,7 @@ import {
 } from './restore-point.ts';
 import { cronJobsOf } from '../deploy/translate/schedules.ts';
 import { pageHostsOf } from '../../../cluster/objects/network/site.ts';
+import { findStrayDatabases } from './stray-databases.ts';
 
 export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly store: ReleaseStore;
@@ -179,6 +180,16 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   const failure = await rollOutWithProgress(client, next, changes, { isQuiet, watch }, flags);
   await reportUpload({ client, namespace }, point);
   if (failure !== null) return fail(await symptomOf(failure, namespace, flags));
+  const isNew = ({ name }: Unit): boolean => !deployedUnits(before).some((unit) => unit.name === name);
+  const strays = await findStrayDatabases(
+    client,
+    namespace,
+    isDeployment(next) && next.facts.isProtected ? plan.units.filter(isNew) : [],
+  );
+  if (strays.length > 0) {
+    const text = strays.map((stray) => stray.text).join('\n');
+    return fail({ text, kind: 'broken', services: strays.map(({ service }) => service), rollout: null });
+  }
   await forgetPulledImages(client, next);
   await writeSchedules(client, next);
   const own = { units, inFile: isDeployment(next) ? inFile : undefined };

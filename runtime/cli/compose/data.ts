@@ -50,6 +50,7 @@ import { interruption, locked } from './terminal.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
 import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/live/schedules.ts';
+import { refuseStrayDatabases } from '../../admin/compose/stray-databases.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;
@@ -72,6 +73,7 @@ export async function importData(
 ): Promise<void> {
   const project = await openProject(flags, true),
     containers = await dockerContainers();
+  if (name === undefined) await refuseStrayDatabases(project, containers);
   const moves: (Move & { place: Place })[] = [];
   // One volume from this computer is no reason to change the image of a service that is deployed.
   const keeping =

@@ -85,9 +85,14 @@ export class Containers {
 
   /** Whether its processes show in this peer's /proc. */
   async isLocal(id: string): Promise<boolean> {
+    return isInside(await this.pidOf(id), id);
+  }
+
+  /** 0 unless it runs. */
+  async pidOf(id: string): Promise<number> {
     const { info } = await this.#cri.call('ContainerStatus', { id, verbose: true });
     const { pid = 0 } = JSON.parse(info['info'] ?? '{}') as { pid?: number };
-    return isInside(pid, id);
+    return pid;
   }
 
   async create(spec: ContainerSpec, local: LocalImage = { name: spec.image }): Promise<string> {

@@ -17,6 +17,7 @@ import type { CriClient } from './client.ts';
 import type { Image } from './messages.ts';
 import { inspectedImageText } from '../images/inspected-image.ts';
 import { at } from '../../../cluster/objects/fields.ts';
+import { imageConfigOf } from '../../../cluster/objects/records/images/image-config.ts';
 
 export function containerdImages(cri: CriClient): EngineImages {
   return {
@@ -91,6 +92,12 @@ export async function inspectImage(cri: CriClient, local: LocalImage): Promise<s
   const image = await findImage(cri, local.name);
   if (image === null) throw new Error(`No such image: ${local.name}`);
   return inspectedImageText(local, at(await readConfig(cri, image.id, local.name), 'config'), image.repoDigests);
+}
+
+export async function imageVolumes(cri: CriClient, { name }: LocalImage): Promise<string> {
+  const image = await findImage(cri, name);
+  if (image === null) throw new Error(`No such image: ${name}`);
+  return JSON.stringify(imageConfigOf(at(await readConfig(cri, image.id, name), 'config')).volumes);
 }
 
 export async function readConfig(cri: CriClient, id: string, name: string = id): Promise<unknown> {

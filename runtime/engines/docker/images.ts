@@ -14,6 +14,7 @@ import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { ignoring } from './idempotent.ts';
 import type { EngineImages, LocalImage } from '../images/pod-images.ts';
 import { inspectedImageText } from '../images/inspected-image.ts';
+import { imageConfigOf } from '../../../cluster/objects/records/images/image-config.ts';
 
 export function dockerImages(docker: Dockerode): EngineImages {
   return {
@@ -65,6 +66,10 @@ export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<r
 export async function inspectImage(docker: Dockerode, image: LocalImage): Promise<string> {
   const { Config, RepoDigests } = await docker.getImage(image.name).inspect();
   return inspectedImageText(image, Config, RepoDigests ?? []);
+}
+
+export async function imageVolumes(docker: Dockerode, image: LocalImage): Promise<string> {
+  return JSON.stringify(imageConfigOf((await docker.getImage(image.name).inspect()).Config).volumes);
 }
 
 /** Returns the image's id. */

@@ -1,7 +1,7 @@
 // Resolves a subPath inside its volume. Containers control the volume's contents, and could swap a directory for a link
 // between our check and the runtime's mount. So we open it without following links and bind-mount the open file.
 
-import { chmod, link, mkdir, realpath, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { chmod, chown, link, lstat, mkdir, realpath, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { pathSegments } from '../../../cluster/objects/volumes.ts';
@@ -23,9 +23,11 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
   await unmountWithin(pin);
   await unlink(pin).catch(() => ignoring(['ENOENT'], rmdir(pin)));
 
+  const isNew = (await ignoring(['ENOENT'], lstat(resolved))) === null;
   const segments = pathSegments(relative(volume, resolved));
   return withPinned(volume, (root) =>
     descend(root, segments, root.stats.mode & 0o7777, async ({ path, stats }) => {
+      if (isNew && call.owner !== undefined) await ignoring(['EPERM'], chown(path, call.owner, -1));
       if (await storage.canMount()) {
         await (stats.isDirectory() ? mkdir(pin) : writeFile(pin, ''));
         await mount('--no-canonicalize', '--bind', path, pin);

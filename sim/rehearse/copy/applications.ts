@@ -11,7 +11,12 @@ import { applicationId } from '../../scenario/runner/applications.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
 import { displayName } from '../../scenario/runner/result.ts';
 import { dependencyFinder, dependsOnAnnotation } from '../../scenario/file/surroundings/dependencies.ts';
-import { localDataAnnotation, localDataOf, runsDatabase } from '../../../cluster/objects/kinds/pod-data.ts';
+import {
+  hidesPostgresVolume,
+  localDataAnnotation,
+  localDataOf,
+  runsDatabase,
+} from '../../../cluster/objects/kinds/pod-data.ts';
 import { isStaticPod, makersAmong, ownersAmong } from './owners.ts';
 import type { Owner } from './owners.ts';
 import { stopSecondsOf } from './pod-times.ts';
@@ -105,6 +110,7 @@ export function describeApplications({ objects, workloads, pods, startupOf }: Su
       writesAlone: replicas === 1 ? writtenVolumeOf(spec) : undefined,
       hasQuorum: needs.source === 'image',
       localData: keepsNothing ? [] : localDataOf(spec, keeping, (claim) => volumes.get(`${namespace}/${claim}`)),
+      ...(hidesPostgresVolume(spec) && { hidesVolume: true }),
       isStateful: runsDatabase(spec) || listAt(workload, 'spec.volumeClaimTemplates').length > 0,
       doubts: [
         ...placementDoubts(workload?.spec.template?.spec ?? spec),

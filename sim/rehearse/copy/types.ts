@@ -45,6 +45,8 @@ export type Controller = 'replicas' | 'ordinals' | 'daemon' | 'job' | 'operator'
 export interface Traits {
   readonly controller: Controller;
   readonly localData: readonly LocalData[];
+  /** On Kubernetes, PostgreSQL's data would miss the volume that is meant for it. */
+  readonly hidesVolume?: boolean;
   /** Whether it runs a database or has a volume of its own, so that a second replica would not be the same. */
   readonly isStateful: boolean;
   /** Why it can't be told what becomes of a pod that it loses. */

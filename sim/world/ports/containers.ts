@@ -269,6 +269,8 @@ export function createSimHost(options: SimHostOptions): SimHost {
         return answer({ done: { value: '', usage } });
       }
       case 'update-container': return update(runtimeCall.id, runtimeCall.resources, answer);
+      case 'image-volumes': return answer({ done: { value: '[]' } });
+      case 'written-files': return answer({ done: { value: JSON.stringify(containers.get(runtimeCall.id)?.behaviour.writes ?? []) } });
       case 'list-images': return answer({ done: { value: '', images: imageFacts(images) } });
       case 'remove-image': return removeImage(runtimeCall.id, answer);
       default: return unreachable(runtimeCall);

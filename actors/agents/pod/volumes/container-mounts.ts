@@ -11,6 +11,7 @@ import type { VolumeStatus } from './pod-volumes.ts';
 import type { Unavailable } from '../../../../cluster/api/resources/volume-types/volume-type.ts';
 import { etcPaths } from './wanted.ts';
 import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
+import { isPersistent } from '../../../../cluster/objects/kinds/pod-data.ts';
 
 export interface MountPlan {
   readonly mounts: readonly ContainerMount[];
@@ -58,16 +59,18 @@ export function planMounts(
   spec: ContainerSpec,
   status: VolumeStatus,
   recurses: boolean = false,
+  imageVolumes: readonly string[] = [],
 ): MountPlan | Unavailable {
   const { volumeMounts: declared = [], volumeDevices = [] } =
     containersOf(pod).find(({ name }) => name === spec.name) ?? {};
+  const standIns = imageVolumeMounts(pod, declared, imageVolumes);
   const missing = (name: string): Unavailable => ({
     error: status.errors.get(name) ?? `cannot find volume "${name}" to mount into container "${spec.name}"`,
   });
   const mounts: ContainerMount[] = [];
   const subPaths: SubPathMount[] = [];
   const fileTargets: string[] = [];
-  for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status)].entries()) {
+  for (const [index, volumeMount] of [...declared, ...etcMounts(declared, spec, status), ...standIns].entries()) {
     const { name, mountPath, readOnly = false, mountPropagation = 'None' } = volumeMount;
     const volume = status.prepared.get(name);
     if (volume === undefined) return missing(name);
@@ -89,7 +92,15 @@ export function planMounts(
       mounts.push(mount);
     } else {
       const id = { pod: pod.metadata.uid, name: `${spec.name}.${index}` };
-      subPaths.push({ volume: name, mount, call: { call: 'sub-path', ...id, volumePath: volume.path, subPath } });
+      const owner = standIns.includes(volumeMount) ? spec.security?.user : undefined;
+      const call = {
+        call: 'sub-path',
+        ...id,
+        volumePath: volume.path,
+        subPath,
+        ...(owner !== undefined && { owner }),
+      } as const;
+      subPaths.push({ volume: name, mount, call });
     }
   }
   const devices: ContainerDevice[] = [];
@@ -99,6 +110,33 @@ export function planMounts(
     devices.push({ source: volume.path, target: mountTarget(devicePath), permissions: volume.readOnly ? 'r' : 'rwm' });
   }
   return { mounts, subPaths, devices, fileTargets };
+}
+
+/** Whether the container writes to a volume that outlives its pod. */
+export const mountsLastingVolume = (pod: Pod, container: string): boolean =>
+  containersOf(pod).some(
+    ({ name, volumeMounts = [] }) => name === container && volumeMounts.some((mount) => isLasting(pod, mount)),
+  );
+
+/**
+ * An engine mounts an unnamed volume at an image's `VOLUME`, even inside a claim's mount, and deletes it with the
+ * container. Returns the mounts that put those paths on the claim.
+ */
+function imageVolumeMounts(pod: Pod, declared: readonly VolumeMount[], imageVolumes: readonly string[]): VolumeMount[] {
+  const deepestFirst = declared.toSorted((a, b) => mountTarget(b.mountPath).length - mountTarget(a.mountPath).length);
+  return [...new Set(imageVolumes.map(mountTarget))].flatMap((path): VolumeMount[] => {
+    const outer = deepestFirst.find(({ mountPath }) => `${path}/`.startsWith(`${mountTarget(mountPath)}/`));
+    const below = path.slice(mountTarget(outer?.mountPath ?? path).length + 1);
+    if (outer === undefined || below === '' || !isLasting(pod, outer)) return [];
+    const key = outer.subPathExpr ? 'subPathExpr' : 'subPath';
+    return [{ ...outer, mountPath: path, [key]: [outer[key], below].filter(Boolean).join('/') }];
+  });
+}
+
+function isLasting({ spec }: Pod, { name, readOnly }: VolumeMount): boolean {
+  const volume = spec.volumes?.find((each) => each.name === name);
+  if (volume === undefined || readOnly === true || volume.persistentVolumeClaim?.readOnly === true) return false;
+  return isPersistent(volume) || volume.hostPath !== undefined;
 }
 
 /** Relabelling a host path or an NFS share would lock out the programs that own it. */

@@ -6,9 +6,10 @@ import type { ContainerSpec } from '../../../../cluster/ports.ts';
 import type { Concerns } from '../../../../cluster/state/concerns.ts';
 import type { Recorder } from '../../../core/recorder.ts';
 import type { PeerServices, RuntimeResult } from '../../../core/services.ts';
+import { runtimeOf } from '../runtime-fit.ts';
 import { callEach, callVolumes, hasVolumesPort, writesEtcFiles } from './calls.ts';
 import { createClaimGate } from './claim-gate.ts';
-import { planMountPoints, planMounts } from './container-mounts.ts';
+import { mountsLastingVolume, planMountPoints, planMounts } from './container-mounts.ts';
 import type { MountPlan } from './container-mounts.ts';
 import { createCsiVolumes } from './csi/node-volumes.ts';
 import { filesInMemoryBytes, measureFootprint } from './footprint.ts';
@@ -18,6 +19,8 @@ import type { MountFailed, PodVolumes, PullImage } from './pod-volumes.ts';
 import { mountedVolumes } from './wanted.ts';
 import { measureEmptyDirs } from './measure.ts';
 import { hasFeature } from '../../../core/kubelet-settings.ts';
+import { capabilitiesOf } from '../../../../cluster/ports/engine-capabilities.ts';
+import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 
 /** Callbacks are called synchronously if there is nothing to wait for. */
 export interface VolumeManager {
@@ -147,21 +150,35 @@ export function createVolumeManager(
       const volumes = volumesOf(pod);
       const creation = { uid: pod.metadata.uid, done };
       creations.add(creation);
-      volumes.prepare(
-        pod,
-        podIP,
-        (status) => {
-          if (!creations.delete(creation)) return;
-          if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
-          const plan = planMounts(pod, spec, status, hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'));
-          if ('error' in plan) return done(configError(plan.error));
-          createWithMounts(ownerOf(pod), pod.metadata.uid, spec, plan, (result) => {
-            if (!result.ok) volumes.invalidate();
-            done(result);
-          });
-        },
-        spec.sandbox,
-      );
+      const create = (imageVolumes: readonly string[]): void =>
+        volumes.prepare(
+          pod,
+          podIP,
+          (status) => {
+            if (!creations.delete(creation)) return;
+            if (active.get(pod.metadata.uid) !== volumes) return done(configError("the pod's volumes were removed"));
+            const plan = planMounts(
+              pod,
+              spec,
+              status,
+              hasFeature(services.self.kubelet, 'RecursiveReadOnlyMounts'),
+              imageVolumes,
+            );
+            if ('error' in plan) return done(configError(plan.error));
+            createWithMounts(ownerOf(pod), pod.metadata.uid, spec, plan, (result) => {
+              if (!result.ok) volumes.invalidate();
+              done(result);
+            });
+          },
+          spec.sandbox,
+        );
+      if (!mayHideData(services, pod, spec)) return create([]);
+      ownerOf(pod).runtime({ call: 'image-volumes', image: spec.image }, (result) => {
+        if (!creations.has(creation)) return;
+        if (result.ok) return create(JSON.parse(result.value) as string[]);
+        creations.delete(creation);
+        done(result);
+      });
     },
     cancelCreations(uid) {
       for (const creation of [...creations].filter((each) => each.uid === uid)) {
@@ -203,6 +220,10 @@ export function createVolumeManager(
     },
   };
 }
+
+/** Whether an image's `VOLUME` could hide part of a lasting volume. `shoal deploy` has settled that for its services. */
+const mayHideData = ({ self }: PeerServices, pod: Pod, { name }: ContainerSpec): boolean =>
+  capabilitiesOf(runtimeOf(self.nodeInfo)).imageVolumes && !isOfProject(pod) && mountsLastingVolume(pod, name);
 
 function createWithMounts(
   services: PeerServices,

@@ -11,6 +11,8 @@ import type { Mounted } from './files.ts';
 import { cleanPath } from './paths.ts';
 import type { Mount } from './project.ts';
 import { isUnnamed } from './project.ts';
+import { scratchOf } from './volumes.ts';
+import { scratchAnnotation } from '../../../../cluster/objects/records/projects/stray-databases.ts';
 
 export function mountsOf(context: ServiceContext): Mounted {
   const { volumes = [], read_only: isReadOnly } = context.service;
@@ -61,6 +63,13 @@ export function folderExclusionOf({ service: { volumes = [] } }: ServiceContext)
   const isAccepted = ({ source = '' }: Mount): boolean =>
     !holdsData(source) || excluded.some((mount) => mount.source === source);
   return excluded.length > 0 && written.every(isAccepted) ? { [backupAnnotation]: 'false' } : {};
+}
+
+/** The pod's annotation for its scratch paths. The engine mounts an image's `VOLUME`, so no node looks there anyway. */
+export function scratchPathsOf({ name, service, surroundings }: ServiceContext): Record<string, string> {
+  const ofImage = surroundings.configOf?.(name)?.volumes.map(cleanPath) ?? [];
+  const paths = scratchOf(service).filter((path) => !ofImage.includes(path));
+  return paths.length === 0 ? {} : { [scratchAnnotation]: paths.join(',') };
 }
 
 export const isNamed = ({ type, source }: Mount): boolean => type === 'volume' && Boolean(source);

@@ -19,7 +19,7 @@ import {
 } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
-import { folderExclusionOf, isNamed, mountsOf } from './mounts.ts';
+import { folderExclusionOf, isNamed, scratchPathsOf, mountsOf } from './mounts.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
 import { hostGatewayOf, podSettingsOf } from './pod.ts';
 import { serviceLimitsOf } from './process-limits.ts';
@@ -146,6 +146,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     ...annotationsOf(context),
     ...backupHooksOf(context),
     ...folderExclusionOf(context),
+    ...scratchPathsOf(context),
     ...devices.annotations,
     ...hostGatewayOf(context),
     ...(!isOneOff && strategy.sharesVolumes && { [concurrentWritersAnnotation]: 'true' }),

@@ -11,6 +11,7 @@
 //     SIM_PRINT_LATER     more that it prints, SIM_PRINT_AFTER_MS later
 //     SIM_PRINT_ENV       names, separated by `|`: it prints `NAME=value` for each when it starts
 //     SIM_MESSAGE         its termination message
+//     SIM_WRITES          the files that it writes outside its mounts, separated by `|`
 //     SIM_LISTEN          the ports that it listens on, separated by `|`
 //     SIM_SERVES_AFTER_MS it fails probes until it has run this long (0)
 //     SIM_HANGS_AFTER_MS  from then on probes time out, for SIM_HANGS_FOR_MS or for good
@@ -38,6 +39,7 @@ export interface Behaviour {
   readonly printsLater: readonly string[];
   readonly printsAfterMs: number;
   readonly message: string;
+  readonly writes: readonly string[];
   readonly listens: readonly number[];
   readonly servesAfterMs: number;
   readonly hangsAfterMs: number;
@@ -78,6 +80,7 @@ export function behaviourOf(spec: ContainerSpec): Behaviour {
     ],
     printsLater: words('SIM_PRINT_LATER'), printsAfterMs: number('SIM_PRINT_AFTER_MS') ?? 0,
     message: env.get('SIM_MESSAGE') ?? '',
+    writes: words('SIM_WRITES'),
     listens: words('SIM_LISTEN').map(Number),
     servesAfterMs: number('SIM_SERVES_AFTER_MS') ?? 0,
     hangsAfterMs: number('SIM_HANGS_AFTER_MS') ?? Infinity,
