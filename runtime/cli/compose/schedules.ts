@@ -112,6 +112,7 @@ function failureOf(job: Job, pod: Pod | undefined): string {
   const end = endOf(job);
   if ([textAt(end, 'reason'), textAt(pod, 'status.reason')].includes('DeadlineExceeded'))
     return `stopped at its timeout of ${job.spec.template.spec.activeDeadlineSeconds} s`;
+  if (pod?.status?.reason === 'Evicted') return `evicted: ${pod.status.message ?? ''}`;
   const exit = pod && terminationOf(pod);
   if (!exit) return textAt(end, 'message');
   if (exit.reason === 'ContainerCannotRun' && exit.message) return `it could not start: ${exit.message.trim()}`;
