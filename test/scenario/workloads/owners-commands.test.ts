@@ -28,7 +28,7 @@ test('`down -v` names the volumes of mounted folders, which it keeps', () => {
     const output = await shop.succeeds('compose down -v --confirm shop');
     assert.match(
       output,
-      /volume data: deleted.*\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/,
+      /volume data: deleted[^]*\nThe volume (folder-\S*uploads) stays.*`kubectl -n shop delete pvc \1`/,
     );
   });
 });
