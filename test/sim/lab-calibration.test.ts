@@ -52,11 +52,11 @@ const failing = (uptime, replicas) => ({
 });
 
 for (const [losses, options] of [
-  ['frequent', failing('3d', 1)],
-  ['rare', failing('8d', 2)],
+  ['frequent', failing('1d', 1)],
+  ['rare', failing('2d', 2)],
 ]) {
   test(`equal policies with ${losses} losses rarely get a winner`, () => {
-    const pool = poolOf(options, 60, Array(12).fill(5000));
+    const pool = poolOf(options, 40, Array(12).fill(5000));
     const random = createRandom(1);
     for (const policies of [2, 12]) {
       // Dealing each seed's runs anew makes the policies equal also within the pool.

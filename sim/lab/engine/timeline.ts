@@ -9,7 +9,7 @@ import { plannerLimits } from '../../../cluster/limits/planner.ts';
 import { withMargin } from '../../../cluster/objects/records/memory/memory-estimates.ts';
 import { labLimits } from '../model/limits.ts';
 import type { Evidence, Measurement } from '../model/metrics.ts';
-import { hourMs, queueCurve, timeUnitFor } from '../model/queue-curve.ts';
+import { hourMs, queueCurve, replicaHoursLabel, timeUnitFor } from '../model/queue-curve.ts';
 import { isSlow } from '../model/types.ts';
 import type { Outage, Replica, Template } from '../model/types.ts';
 import { requested } from '../model/use.ts';
@@ -122,7 +122,7 @@ export class Timeline {
     const curve =
       stopsWhenDone || replicas.some(({ logged }) => logged !== undefined)
         ? this.#queueCurve(records)
-        : { xLabel: `Time (${unit})`, yLabel: 'Replica-hours lost so far', points };
+        : { xLabel: `Time (${unit})`, yLabel: replicaHoursLabel, points };
     const warnings = [
       ...this.#cluster.warnings(),
       ...pods.rows.warnings(),

@@ -5,6 +5,9 @@ import type { Curve } from './metrics.ts';
 
 export const hourMs = 3_600_000;
 
+/** The curve of a run that doesn't plot its queue. */
+export const replicaHoursLabel = 'Replica-hours lost so far';
+
 export interface Wait {
   readonly fromMs: number;
   readonly untilMs: number;

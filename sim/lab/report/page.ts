@@ -16,7 +16,7 @@ import type { Block } from '../results/blocks.ts';
 const style = html`<style>
   h2 { border-top: 2px solid var(--rule); padding-top: .8rem; }
   h3 { font-size: 1rem; margin: 1.4rem 0 .2rem; }
-  dt { font-weight: bold; margin-top: .8rem; } dd { margin: .2rem 0; overflow-wrap: anywhere; }
+  dt { font-weight: bold; margin-top: .8rem; } dd { margin: .2rem 0; } dl, h2 { overflow-wrap: anywhere; }
   figure svg { color: #222; min-width: 0; max-width: 100%; height: auto; font-size: 13px; }
   figcaption { display: none; } figcaption span { margin-right: .8rem; overflow-wrap: anywhere; }
   figcaption i { display: inline-block; width: .7em; height: .7em; margin-right: .3em; outline: 1px solid var(--muted); }
@@ -80,8 +80,8 @@ function answerTo(metric: MetricName, blocks: readonly Block[]): string {
 }
 
 function placeOf({ kind, answers }: Block): number {
-  if (kind === 'warning') return 0;
-  return answers === undefined ? 2 : 1;
+  if (answers !== undefined) return 0;
+  return kind === 'warning' ? 1 : 2;
 }
 
 function blockHtml(block: Block): Content {

@@ -11,7 +11,7 @@ const explanations: readonly (readonly [Outcome, string, string])[] = [
   [
     'never-started',
     'never started',
-    'No node has enough cores, memory or GPUs, or the cluster is too small or too busy.',
+    'The cluster has too little CPU, memory or GPU capacity, or stayed busy until the run ended.',
   ],
   ['stuck', 'lacked nodes at the end', 'After a failure or a preemption, no node had room again.'],
 ];

@@ -6,7 +6,7 @@ import { area, line } from 'd3-shape';
 import { html } from '../../scenario/output/html.ts';
 import type { Content, Markup } from '../../scenario/output/html.ts';
 import type { Curve, MetricName } from '../model/metrics.ts';
-import { lengthOf, valuesOn } from '../model/queue-curve.ts';
+import { lengthOf, replicaHoursLabel, valuesOn } from '../model/queue-curve.ts';
 import { caseTitle } from './compare.ts';
 import type { Comparison, RunResult } from './compare.ts';
 import { layersNote, layersOf, underlay } from './lines.ts';
@@ -145,6 +145,9 @@ export function curvePlot(runs: readonly RunResult[], notes: readonly string[], 
       legend: series.map(({ policy }, index) => [policy, colourOf(index)]),
       notes: [
         'Means over seeds with 95% confidence bands.',
+        ...(yLabel === replicaHoursLabel
+          ? ['This is not downtime: a lost replica counts even while its service stays up.']
+          : []),
         ...logNote(logScale, 'curve'),
         ...layersNote(layers),
         ...notes,

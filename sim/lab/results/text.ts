@@ -88,7 +88,7 @@ function verdictsByValue(verdicts: readonly Verdict[]): string {
     if (winner !== null) return `${nameOf(winner)} wins`;
     if (unknown.length > 0) return `The result is unknown for ${unknown.map(nameOf).join(', ')}`;
     if (doubt === 'unserved') return `${nameOf(unbeaten[0])} leads by leaving out tasks`;
-    if (doubt === 'same') return `${unbeaten.map(nameOf).join(' and ')} tie`;
+    if (doubt === 'same') return `${new Intl.ListFormat('en-GB').format(unbeaten.map(nameOf))} tie`;
     return isOpen(verdict) ? "The study can't tell" : 'One seed gives no winner';
   }
   const sentences = [...Map.groupBy(verdicts, shortText)].map(
