@@ -7,6 +7,7 @@ import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts
 import { isOfClaim, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
+import { currentNodes, isBeforeSnapshot } from '../../../cluster/state/backups/snapshot-node.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../cluster/state/backups/volume-tasks.ts';
 
@@ -41,8 +42,10 @@ export function hasLostCopy(state: State, task: Task, node: string): boolean {
   const local = volume && localVolumeOf(volume);
   if (local !== null) return local.node !== node;
   const record = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '');
-  const copy = record && copyOn(record, node);
-  return record !== null && (copy?.inSync !== true || Boolean(copy.suspect));
+  if (record === null) return false;
+  const current = currentNodes(record);
+  // Until its snapshot is taken, the leader passes the task to a node that has the data.
+  return !current.includes(node) && (current.length === 0 || !isBeforeSnapshot(task));
 }
 
 /** Whether a restore or a move has swapped the claim's volume since a backup's hooks were planned. */

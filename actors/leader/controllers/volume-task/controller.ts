@@ -15,6 +15,7 @@ import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { withSettings } from '../../../../cluster/objects/records/backups/volume-settings.ts';
 import {
+  announcesEachPrecopy,
   finished,
   isFinished,
   isOfClaim,
@@ -22,10 +23,12 @@ import {
   isSwap,
   taskKey,
   volumeTasks,
+  withoutProgress,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
-import type { RestoreTask, Task } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import type { BackupTask, RestoreTask, Task } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { pointRecords } from '../../../../cluster/objects/records/backups/restore-points.ts';
 import type { PointRecord } from '../../../../cluster/objects/records/backups/restore-points.ts';
+import { substituteNodeFor } from '../../../../cluster/state/backups/snapshot-node.ts';
 import { isInTheWay } from '../../../../cluster/state/backups/snapshot-order.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -121,12 +124,23 @@ function reconcileTask(state: State, key: string, context: ReconcileContext): Re
     return writeOne(updateOp<Task>(volumeTasks, task, unblocked));
   if (task.action === 'quiesce') return advanceQuiesce(state, task, context);
   if (task.action === 'replace') return advanceReplace(state, task, context);
+  const handover = task.action === 'backup' ? handOver(state, task) : null;
+  if (handover !== null) return handover;
   const obstacle = obstacleOf(state, task);
   if (obstacle !== null) return writeOne(updateOp(volumeTasks, task, finished(task, obstacle, context.nowWallMs)));
   if (task.action === 'backup') return advanceBackup(state, task, context);
   if (task.action === 'move') return advanceMove(state, task, context);
   if (task.action !== 'restore') return nothing;
   return leaveLostVolume(state, task, context) ?? keepMounted(state, task, context);
+}
+
+/** Passes a backup to another copy's node, which begins it anew. Null if it stays where it is. */
+function handOver(state: State, task: BackupTask): Reconciliation | null {
+  const node = substituteNodeFor(state, task);
+  if (node === undefined) return null;
+  const { reached: _, ...fresh } = withoutProgress(task);
+  const precopy = task.precopy !== undefined && announcesEachPrecopy(task) && { precopy: 'wanted' as const };
+  return writeOne(updateOp<Task>(volumeTasks, task, { ...fresh, ...precopy, node }));
 }
 
 function obstacleOf(state: State, task: Task): string | null {

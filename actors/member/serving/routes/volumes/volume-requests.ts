@@ -34,7 +34,7 @@ import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
 import { fateOf, readerOf } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { get } from '../../../../../cluster/state/query.ts';
-import { recordOf, volumeHealth } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
+import { recordOf } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { boundVolumeOf, irreplaceablePod, unfinishedTask } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { areTags, parseRepository, unreadyNode } from './task-requests.ts';
@@ -48,7 +48,7 @@ import {
 } from '../../../../../cluster/backup/joint-snapshots.ts';
 import { replicaTurns } from '../../../../../cluster/backup/replica-turns.ts';
 import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
-import { runningBackups } from '../../../../../cluster/state/backups/snapshot-order.ts';
+import { snapshotNodeFor } from '../../../../../cluster/state/backups/snapshot-node.ts';
 
 interface Subject {
   readonly claim: PersistentVolumeClaim;
@@ -131,16 +131,7 @@ function newBackup(
     local === null ? record?.formattedBytes === 0 : volume.metadata.annotations?.[dataAnnotation] === 'pending';
   if (isUnused) return finished(task, null, birth.nowWallMs);
   if (local !== null) return localBackup(state, task, local.node);
-  // The snapshot slows its store down, and the primary serves the reads.
-  const good =
-    record === null
-      ? []
-      : volumeHealth(state, record)
-          .copies.filter((copy) => copy.state === 'InSync' && unreadyNode(state, copy.node) === null)
-          .map(({ node }) => node);
-  const busy = runningBackups(state).filter((other) => other.claim.uid === reference.uid);
-  const idle = good.filter((each) => !busy.some((other) => other.node === each));
-  const node = idle.find((each) => each !== record?.primary) ?? idle[0] ?? good[0];
+  const node = record === null ? undefined : snapshotNodeFor(state, task, record);
   return node === undefined
     ? conflict('it has no good copy on a node that is ready; see `shoal volume`')
     : { ...task, node };
