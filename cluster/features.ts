@@ -15,7 +15,7 @@ export interface Gate {
 export const features = {
   'deleted-volumes': {
     level: 12,
-    help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days.',
+    help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',
   },
   'single-writers': {
     level: 12,

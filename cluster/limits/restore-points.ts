@@ -25,12 +25,13 @@ export const pointLimits = {
    * The most restore points that a namespace may take between two backups, because only a backup prunes the repository.
    */
   betweenBackupsMax: 30,
-  /**
-   * How long taking a restore point may pause a pod, and how long it may delay a deployment. Neither limit applies if
-   * the project makes restore points mandatory.
-   */
-  pauseMsMax: 2_000,
+  /** After this long, a deployment goes on if its point is optional, or has its instant and is only being copied. */
   delayMsMax: 60_000,
+  /**
+   * A project's lock that has not been renewed for this long belongs to a command that was killed, and holds no point on
+   * the nodes. It is generous, because the renewals carry the time of the owner's computer.
+   */
+  abandonedLockMs: 3_600_000,
   /** An automatic rollback takes no data back from a point whose volumes were taken further apart than this. */
   gapMsMax: 5_000,
 } as const;

@@ -52,7 +52,7 @@ export interface PrecopyCall {
  */
 export interface StageCall {
   readonly call: 'stage';
-  readonly repository: Repository;
+  readonly repository: Repository | null;
   readonly source: { readonly kind: 'local' | 'replicated'; readonly handle: string };
 }
 
@@ -71,7 +71,8 @@ export interface ResumeCall {
 /** Takes a snapshot on this node, after checking that the repository can be used. */
 export interface CaptureCall {
   readonly call: 'capture';
-  readonly repository: Repository;
+  /** Null if the snapshot is to stay on the node. It then fails without room for a full copy. */
+  readonly repository: Repository | null;
   /** Those of the upload, with the claim first. A local claim that has no room for a copy is sent at once. */
   readonly tags?: readonly string[];
   /**
@@ -106,6 +107,8 @@ export interface UploadCall {
   readonly call: 'upload';
   readonly claim: string;
   readonly tags?: readonly string[];
+  /** After a capture without a repository, the handle under which the node keeps the snapshot. */
+  readonly keepAs?: string;
 }
 
 /** `check` writes to the repository, and `images` sends it these files of the image store. Both reply with `saved`. */
@@ -120,7 +123,8 @@ export interface RepositoryCall {
 /** Replaces all that the target holds. It is verified and durable before the reply. */
 export interface RestoreCall {
   readonly call: 'restore';
-  readonly repository: Repository;
+  /** Null if the snapshot is a copy on this node. */
+  readonly repository: Repository | null;
   readonly snapshot: Snapshot;
   readonly target: { readonly handle: string } | { readonly path: string };
   /** An earlier attempt ran out of room, so the snapshot can't be assumed to be sparse. */

@@ -10,7 +10,9 @@ export interface PointList {
   readonly points: readonly PointSummary[];
   /** Why no restore point can be taken, and what to do about it. */
   readonly obstacle: string | null;
-  /** It is a preview, so even a compose file that requires restore points is deployed without one. */
+  /** There is no repository, so a new point stays on the nodes, and replaces the one before. */
+  readonly staysOnNodes?: boolean;
+  /** It is a preview, which is deployed without a point. */
   readonly isDisposable?: boolean;
   /** The latest attempt to restore one of these restore points, unless it has succeeded. */
   readonly restore: PointRestore | null;
@@ -47,7 +49,7 @@ export interface PointRestore {
 
 export interface PointRequest extends Pick<RestorePoint, 'name' | 'reason'> {
   readonly claims: readonly string[];
-  /** The project makes restore points mandatory, so pods may be paused for as long as the backup schedule allows. */
+  /** The point fails rather than lack the volume of a node that is lost meanwhile. */
   readonly isRequired?: boolean | undefined;
   /** The name of an existing restore point that must not be deleted to make room for the new one. */
   readonly keep?: string | undefined;

@@ -45,7 +45,7 @@ jobs:
           export KUBECONFIG=$RUNNER_TEMP/kubeconfig
           (umask 077; printf '%s\n' "${GRANT:?Set the secret SHOAL_KUBECONFIG}" > "$KUBECONFIG")
 
-          # Without this key, a migration would go ahead even if its restore point could not be taken.
+          # With this key, every new image gets a restore point, and waits until that is uploaded.
           config=$(shoal compose config)
           if ! grep -Eq '^  restore_point: required$' <<< "$config"; then
             echo "::error::Add 'x-shoal: {restore_point: required}' to the compose file."

@@ -108,8 +108,8 @@ export const parts = {
   volumes: [
     folder(
       'volumes',
-      trees(`pvc-${uid}(~|~erased)?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
-      files(`pvc-${uid}.[\\w-]+.(img~?|state)`, 'shoal-disk-speed'),
+      trees(`(pvc|point)-${uid}(~|~erased)?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
+      files(`pvc-${uid}.[\\w-]+.(img~?|state)`, `point-${uid}(~erased)?`, 'shoal-disk-speed'),
     ),
   ],
 } as const satisfies Record<string, Layout>;

@@ -11,7 +11,6 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { promisify } from 'node:util';
 import { assert } from '../../cluster/assert.ts';
-import { pointLimits } from '../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../cluster/limits/volume-tasks.ts';
 import { createSession } from '../../runtime/storage/tasks/session.ts';
 import { runTrial } from './runner/trial.ts';
@@ -135,7 +134,7 @@ async function tryPoints(handle: string, database: Database): Promise<void> {
     pauses.push(pausedMs);
   }
   pauses.sort((a, b) => a - b);
-  const late = pauses.filter((ms) => ms > pointLimits.pauseMsMax).length;
+  const late = pauses.filter((ms) => ms > volumeTaskLimits.pauseMsDefault).length;
   console.log(
     `${handle}: ${points} points passed their checks, over ${transactions} transactions. Pauses: median ` +
       `${pauses[pauses.length >> 1]} ms, longest ${pauses.at(-1)} ms, ${late} over a point's limit.`,

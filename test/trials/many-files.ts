@@ -108,7 +108,7 @@ await runTrial({ cluster }, async () => {
   const migrate = { image: busybox, command: ['sh', '-c', 'true'] };
   const waiting = { ...app, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
   project.write({ 'compose.yaml': { services: { app: waiting, migrate }, volumes } });
-  // A point that needs a pause of over 2 s fails.
+  await shoal('backup', 'schedule', '--max-pause', '2s');
   assert((await shoal('compose', 'up', '-d')).includes('Took the restore point'), 'no point was taken');
   await host.ok(['rm', '-r', join(data, 'photos')]);
   await shoal('deploy', '--rollback', '--data', '--yes', '--confirm', 'photos');

@@ -3,16 +3,13 @@
 // volume. At the end, the rows' node is lost during a point's pause, and during a backup's. Needs root, Docker, QEMU and
 // restic.
 //
-//     npm run trial one-instant -- [ROUNDS [MEGABYTES [required]]]     # by default, 10 of each with 2000 MB of photos
-//
-// On a machine that is too busy for a default point's 2 s, `required` gives the rounds' points the backups' limit.
+//     npm run trial one-instant -- [ROUNDS [MEGABYTES]]     # by default, 10 of each with 2000 MB of photos
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { pointLimits } from '../../cluster/limits/restore-points.ts';
 import { readBackup } from '../../runtime/admin/backup/file.ts';
 import { readKeyFile } from '../../runtime/admin/backup/key.ts';
 import { repositoryAt } from '../../runtime/admin/backup/repository.ts';
@@ -25,7 +22,6 @@ import { runTrial } from './runner/trial.ts';
 import { stopVolumes } from './volumes/teardown.ts';
 
 const [rounds = 10, megabytes = 2_000] = process.argv.slice(2, 4).map(Number);
-const areRequired = process.argv[4] === 'required';
 const backupPauseMs = 10_000;
 /** For a timer to fire, and for this process to notice, on a busy machine. */
 const slackMs = 500;
@@ -156,9 +152,9 @@ async function checkAgreement(snapshots) {
   return `${counts.join(' and ')} orders agree`;
 }
 
-async function takePoint(name, isRequired = false) {
+async function takePoint(name) {
   const file = join(router.dir, 'request');
-  writeFileSync(file, JSON.stringify({ name, reason: 'deployment', isRequired, claims: ['photos', 'rows', 'ledger'] }));
+  writeFileSync(file, JSON.stringify({ name, reason: 'deployment', claims: ['photos', 'rows', 'ledger'] }));
   await first.kubectl('create', '--raw', `${pointsPath}/take`, '-f', file);
   async function ended() {
     await sleep(2_000);
@@ -189,7 +185,7 @@ async function watchingPauses(work, paused = () => {}) {
 }
 
 async function checkPoint(name) {
-  const { result: point, pauses, text } = await watchingPauses(() => takePoint(name, areRequired));
+  const { result: point, pauses, text } = await watchingPauses(() => takePoint(name));
   assert.is(point.gapMs, 0, point.gapCause);
   assert.is(pauses.length, 1);
   console.log(`${name}: ${await checkAgreement(point.snapshots)}; ${text}.`);
@@ -217,7 +213,7 @@ async function losingNode(limitMs, work) {
 }
 
 async function loseNodeInPoint() {
-  const { result: point, text } = await losingNode(pointLimits.pauseMsMax, () => takePoint('lost-node'));
+  const { result: point, text } = await losingNode(backupPauseMs, () => takePoint('lost-node'));
   await checkPhotos(point.snapshots.photos);
   const lacking = point.lacking.find(({ claim }) => claim === 'rows');
   assert.match(lacking.reason, `node ${dbHost.name} is not ready`);

@@ -1,8 +1,9 @@
-// Tests data rollbacks. A user with access to one namespace corrupts its data with a migration, rolls back, undoes the
-// rollback, and restores to a given time. The administrator then creates and refreshes a staging copy. Needs root,
+// Tests data rollbacks. A user with access to one namespace corrupts its data with a migration, rolls back and undoes the
+// rollback, first without a repository, and restores to a given time. The administrator then creates and refreshes a staging copy. Needs root,
 // Docker, Docker Compose, restic and QEMU's storage daemon.
 
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { busybox } from '../docker.ts';
 import { projectFolder } from '../e2e/compose/desk.ts';
@@ -77,10 +78,19 @@ await runTrial({ cluster }, async () => {
   await host.kubectl('create', 'namespace', 'shop');
   await owner('access grant ada --namespace shop --out ada');
   await ada('deploy --yes');
-  writeProject('2', 'true', { 'x-shoal': { restore_point: 'required' } });
-  assert.match(await ada('deploy --yes', 1), 'requires a restore point');
   writeProject('2', `${saving('ruined')}; exit 1`);
-  assert.match(await ada('deploy --dry-run'), /no way back.*shoal backup schedule/);
+
+  // Without a repository, the points stay on the node.
+  assert.match(await ada('deploy --yes', 1), 'shoal deploy --rollback --data');
+  assert.match(await ada('backup list --namespace shop'), `stored on ${host.name}`);
+  for (const expected of ['1 saved saved', '1 ruined ruined', '1 saved saved']) {
+    await ada('deploy --rollback --data --yes --confirm shop');
+    await expectState(expected);
+  }
+  const copies = () =>
+    readdirSync(join(dirname(host.kubeconfig), 'volumes')).filter((name) => name.startsWith('point-'));
+  await until('the copies of only the last two points', async () => copies().length === 4, patienceMs);
+
   assert.match(
     await owner(`backup schedule --repository ${repository} --key-file key --keep-daily 7 --now`),
     '7 daily',
@@ -118,7 +128,7 @@ await runTrial({ cluster }, async () => {
   await owner(`restore --namespace shop --as staging --refresh --key-file key --before ${afterPoint} --yes`);
   await expectState('staging recent recent', 'staging');
 
-  const stored = (await ada('backup list --namespace shop')).match(/stored/g).length;
+  const stored = (await ada('backup list --namespace shop')).match(/stored$/gm).length;
   assert.is(await countPointSnapshots(), 2 * (stored + 1));
   await host.kubectl('delete', 'namespace', 'staging');
   await owner('backup schedule --now');

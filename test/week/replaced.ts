@@ -1,7 +1,7 @@
 // Judges that the rows which a restore has replaced can be brought back, within the documented limits.
 
 import { pointLimits } from '../../cluster/limits/restore-points.ts';
-import { deletesVolumes } from './told.ts';
+import { deletesVolumes, says } from './told.ts';
 import { demand } from './violation.ts';
 
 export function createReplacedRows(application) {
@@ -10,6 +10,8 @@ export function createReplacedRows(application) {
   let replaced = [];
   /** Those that an automatic rollback has replaced, which must stay until the owner dismisses them. */
   let setAside = [];
+  /** Only data that is set aside in a restore point holds up the next automatic rollback. */
+  let isHeldUp = false;
 
   function look({ data }) {
     const switched = Object.entries(lastData).filter(
@@ -22,13 +24,20 @@ export function createReplacedRows(application) {
     lastData = data;
   }
 
-  function note({ line, code, after, deployment }) {
+  function note(turn) {
+    const { line, code, after, deployment } = turn;
     if (line.includes('--volumes') || deletesVolumes(line)) lastData = {};
-    if (line.endsWith('dismiss')) setAside = [];
+    if (line.endsWith('dismiss')) {
+      setAside = [];
+      isHeldUp = false;
+    }
     look(after);
     if (deployment === undefined || !line.includes('--data')) return;
-    demand(setAside.length === 0, 'data/unasked', 'the data went back while other data was set aside');
-    if (code === 0) setAside = replaced.at(-1) ?? [];
+    demand(!isHeldUp, 'data/unasked', 'the data went back while other data was set aside');
+    if (code !== 0) return;
+    const rows = replaced.at(-1) ?? [];
+    setAside = [...setAside, ...rows];
+    isHeldUp = rows.length > 0 && !says(turn, /set aside in the replaced volumes alone/);
   }
 
   function judge(now) {

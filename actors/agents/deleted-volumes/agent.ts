@@ -119,9 +119,10 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
     for (const { done } of granted) done();
   }
 
-  function announce({ claim, at }: DeletedVolume, failure: string | null, wasForRoom: boolean): void {
+  function announce({ claim, at, point }: DeletedVolume, failure: string | null, wasForRoom: boolean): void {
     const node = ownNode(services);
-    const data = `the data of claim ${claim.namespace}/${claim.name}, which was deleted at ${at}`;
+    const origin = point === undefined ? `, which was deleted at ${at}` : ` in the restore point ${point.name}`;
+    const data = `the data of claim ${claim.namespace}/${claim.name}${origin}`;
     if (node === null) return;
     if (failure !== null) recorder.event(node, 'Warning', 'VolumeFailedDelete', `Can't erase ${data}: ${failure}`);
     else if (wasForRoom)

@@ -20,7 +20,7 @@ import { startRoot } from '../../core/root.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { attempt, supervise } from '../../core/supervisor.ts';
 import type { Supervised } from '../../core/supervisor.ts';
-import type { Agent } from '../agent.ts';
+import type { Agent, RoomMaker } from '../agent.ts';
 import { jobOf } from './jobs.ts';
 import { taskMachine } from './machine.ts';
 import type { Turn } from './machine.ts';
@@ -32,7 +32,7 @@ interface TaskActor {
   stop(): void;
 }
 
-export function createVolumeTaskAgent(services: PeerServices): Agent | null {
+export function createVolumeTaskAgent(services: PeerServices, room: RoomMaker): Agent | null {
   const port = services.host?.ports.volumeTasks;
   if (port === undefined) return null;
   const node = services.self.name;
@@ -78,7 +78,7 @@ export function createVolumeTaskAgent(services: PeerServices): Agent | null {
         return startRoot(pauseMachine, { id, clock, input: { services: own, key, task: current, turn } });
       if (current.action === 'quiesce')
         return startRoot(quiesceMachine, { id, clock, input: { services: own, key, task: current } });
-      return startRoot(taskMachine, { id, clock, input: { services: own, key, uid, turn } });
+      return startRoot(taskMachine, { id, clock, input: { services: own, key, uid, turn, room } });
     }
     const actor = start();
     return {

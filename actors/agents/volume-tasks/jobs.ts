@@ -1,12 +1,15 @@
 // Which volume tasks this node can work on now, and on what.
 
 import { dataAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
-import { copyOn, isServing } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { copyOn, isServing, storageNodeKey } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import type { StorageNode } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { localVolumeOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../cluster/objects/kinds/storage.ts';
-import { isOfClaim, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { isOfClaim, isPastInstant, isWithNode } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { Task } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
+import { isCopyReadable } from '../../../cluster/state/backups/point-copies.ts';
 import { currentNodes, isBeforeSnapshot } from '../../../cluster/state/backups/snapshot-node.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { boundVolumeOf, claimOfTask, moveTargetClaim } from '../../../cluster/state/backups/volume-tasks.ts';
@@ -23,6 +26,8 @@ export interface Job {
 export function jobOf(state: State, task: Task, node: string): Job | null {
   if (!isWithNode(task)) return null;
   if (task.action !== 'restore' && task.node !== node) return null;
+  const copy = task.action === 'restore' ? task.snapshot?.copy : undefined;
+  if (copy !== undefined && !isCopyReadable(state, copy, node)) return null;
   if (!isOfClaim(task)) return { kind: 'none', handle: '', mountEpoch: '' };
   const volume = boundVolumeOf(state, task.action === 'move' ? moveTargetClaim(state, task) : claimOfTask(state, task));
   if (volume === null || missesHooks(task, volume)) return null;
@@ -46,6 +51,14 @@ export function hasLostCopy(state: State, task: Task, node: string): boolean {
   const current = currentNodes(record);
   // Until its snapshot is taken, the leader passes the task to a node that has the data.
   return !current.includes(node) && (current.length === 0 || !isBeforeSnapshot(task));
+}
+
+/** The size of the image that a backup will copy its replicated volume into. 0 if it makes none, or that can't fit. */
+export function imageBytesOf(state: State, task: Task, node: string): number {
+  if (task.action !== 'backup' || isPastInstant(task)) return 0;
+  const { sizeBytes = 0 } = recordOf(state, claimOfTask(state, task)?.spec.volumeName ?? '') ?? {};
+  // The node's report counts deleted data as free.
+  return sizeBytes <= (get<StorageNode>(state, storageNodeKey(node))?.freeBytes ?? 0) ? sizeBytes : 0;
 }
 
 /** Whether a restore or a move has swapped the claim's volume since a backup's hooks were planned. */

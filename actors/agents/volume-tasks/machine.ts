@@ -17,7 +17,8 @@ import type { BackupTask, Joint, JointProgress, Task } from '../../../cluster/ob
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
-import { hasLostCopy, jobOf } from './jobs.ts';
+import type { RoomMaker } from '../agent.ts';
+import { hasLostCopy, imageBytesOf, jobOf } from './jobs.ts';
 import type { Job } from './jobs.ts';
 import * as steps from './steps.ts';
 import type { Attempt, Change, Step, StepEvent } from './steps.ts';
@@ -39,6 +40,7 @@ interface Input {
   readonly key: ObjectKey;
   readonly uid: string;
   readonly turn: Turn;
+  readonly room: RoomMaker;
 }
 
 interface Context extends Input {
@@ -89,6 +91,9 @@ function awaitsEarlierUpload({ services }: Context, { metadata, node, joint }: B
 const podsNow = ({ services, begun }: Context): readonly Pod[] =>
   begun === null ? [] : podsOf(services, steps.claimsOf(begun.task));
 
+const imageBytes = ({ services, begun }: Context): number =>
+  begun === null ? 0 : imageBytesOf(services.state(), begun.task, services.self.name);
+
 const lacksRoom = (event: Event): boolean => event.type === 'succeeded' && event.lacksRoom === true;
 
 /** A step's late answer is dropped once its state has been left. */
@@ -107,6 +112,9 @@ const chart = setup({
     reportProgress: fromCallback<EventObject, Context>(({ input }) =>
       reportProgress(input.services, input.turn.session, () => latest(input)),
     ),
+    makeRoom: fromCallback<EventObject, Context>(({ input, sendBack }) => {
+      input.room.makeRoom(imageBytes(input), () => sendBack({ type: 'succeeded' }));
+    }),
     precopy: actorOf(steps.precopy),
     stage: actorOf(steps.stage),
     capture: actorOf(steps.capture),
@@ -124,6 +132,7 @@ const chart = setup({
       const task = stored(context);
       return task !== null && hasLostCopy(context.services.state(), task, context.services.self.name);
     },
+    mayNeedRoom: ({ context }) => imageBytes(context) > 0 && context.room.offeredBytes() > 0,
     hasTurn: ({ context }) => context.turn.isFree(),
     hasJob: ({ context }) => jobNow(context, stored(context)) !== null,
     isSuperseded: ({ context }) => latest(context) === null,
@@ -393,7 +402,15 @@ export const taskMachine = chart.createMachine({
       initial: 'claiming',
       on: { failed: { target: '.reporting', actions: 'noteFailure' }, interrupted: 'resting' },
       states: {
-        claiming: { invoke: { src: 'claim', input }, on: { written: 'choosing', refused: '#resting' } },
+        claiming: {
+          invoke: { src: 'claim', input },
+          on: {
+            written: [{ guard: 'mayNeedRoom', target: 'makingRoom' }, { target: 'choosing' }],
+            refused: '#resting',
+          },
+        },
+        // An image takes all its space in one step, so deleted data has to give way before that.
+        makingRoom: { invoke: { src: 'makeRoom', input }, on: { succeeded: 'choosing' } },
         choosing: {
           always: [
             { guard: not('holdsMountEpoch'), target: '#resting' },

@@ -8,6 +8,7 @@ import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import {
   announcesEachPrecopy,
   claimText,
+  copyHandleOf,
   finished,
   isOfClaim,
   isPastInstant,
@@ -22,6 +23,7 @@ import type {
   Task,
   TaskPhase,
   MoveTask,
+  RestoreTask,
 } from '../../../cluster/objects/records/backups/volume-task.ts';
 import type { ContainerFact } from '../../../cluster/ports.ts';
 import type { TaskCall } from '../../../cluster/ports/volume-tasks.ts';
@@ -122,10 +124,16 @@ export const precopy: Step = (attempt, answer) => {
   else call(attempt, { call: 'precopy', handle: job.handle, repository: task.repository }, answer);
 };
 
+/** A worker learns the repository only once the task is its own. */
+function lacksRepository(task: BackupTask | RestoreTask): boolean {
+  const needsNone = task.action === 'backup' ? task.keepsCopy === true : task.snapshot?.copy !== undefined;
+  return task.repository === null && !needsNone;
+}
+
 export const stage: Step = (attempt, answer) => {
   const { task } = attempt;
   const { kind, handle } = attempt.job;
-  if (task.action !== 'backup' || task.repository === null || kind === 'none') return answer({ type: 'interrupted' });
+  if (task.action !== 'backup' || lacksRepository(task) || kind === 'none') return answer({ type: 'interrupted' });
   call(attempt, { call: 'stage', repository: task.repository, source: { kind, handle } }, answer);
 };
 
@@ -140,7 +148,7 @@ function fillTarget(attempt: Attempt, task: MoveTask, name: 'precopy' | 'copy', 
 export const capture: Step = (attempt, answer) => {
   const { task, writers } = attempt;
   const { kind, handle } = attempt.job;
-  if (task.action !== 'backup' || task.repository === null) return answer({ type: 'interrupted' });
+  if (task.action !== 'backup' || lacksRepository(task)) return answer({ type: 'interrupted' });
   const { repository, pauseMsMax, foreign } = task;
   const source =
     kind === 'local'
@@ -159,25 +167,31 @@ export const finishSnapshot: Step = (attempt, answer) => call(attempt, { call: '
 
 /** The step that takes long: it moves the task's data. */
 export const transfer: Step = (attempt, answer) => {
-  const { task, job, mountPath } = attempt;
+  const { task } = attempt;
   if (task.action === 'move') return fillTarget(attempt, task, 'copy', answer);
-  if (task.action === 'restore' && task.snapshot === null) return answer({ type: 'succeeded' });
+  if (task.action === 'restore') return download(attempt, task, answer);
+  if (task.action === 'backup') return upload(attempt, task, answer);
   if (task.action === 'replace' || task.action === 'quiesce' || task.repository === null)
     return answer({ type: 'interrupted' });
-  const { repository } = task;
-  if (task.action === 'backup')
-    return call(attempt, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [] }, answer);
-  if (task.action !== 'restore')
-    return call(
-      attempt,
-      { call: task.action, repository, blobs: task.blobs, tags: task.tags, ...(task.repairs && { repairs: true }) },
-      answer,
-    );
+  const { action, repository, blobs, tags, repairs } = task;
+  call(attempt, { call: action, repository, blobs, tags, ...(repairs && { repairs }) }, answer);
+};
+
+function upload(attempt: Attempt, task: BackupTask, answer: Answer): void {
+  if (lacksRepository(task)) return answer({ type: 'interrupted' });
+  const keeping = task.keepsCopy && { keepAs: copyHandleOf(task) };
+  call(attempt, { call: 'upload', claim: claimText(task.claim), tags: task.tags ?? [], ...keeping }, answer);
+}
+
+function download(attempt: Attempt, task: RestoreTask, answer: Answer): void {
+  const { job, mountPath } = attempt;
+  const { repository, snapshot } = task;
+  if (snapshot === null) return answer({ type: 'succeeded' });
+  if (lacksRepository(task)) return answer({ type: 'interrupted' });
   const target = mountPath === null ? { handle: job.handle } : { path: mountPath };
   const history = task.lacksRoom === true && { lackedRoom: true };
-  if (task.snapshot !== null)
-    call(attempt, { call: 'restore', repository, snapshot: task.snapshot, target, ...history }, answer);
-};
+  call(attempt, { call: 'restore', repository, snapshot, target, ...history }, answer);
+}
 
 export function call(
   { services: { host }, session }: Pick<Attempt, 'services' | 'session'>,

@@ -14,16 +14,19 @@ import type { PointSummary } from '../../protocol/restore-points.ts';
 import { namespaceUidOf } from '../projects/project-runs.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
+import { hasLostCopies } from './point-copies.ts';
 import { allTasks } from './volume-tasks.ts';
 
 /**
  * The namespace's restore points, newest first. Omits points in a repository that the backup schedule no longer uses,
- * since they can't be restored.
+ * and those whose copies the nodes have erased, since they can't be restored.
  */
 export function pointSummaries(state: State, namespace: string): PointSummary[] {
   const points = pointRecordOf(state, namespace)?.points ?? [];
   return points
-    .filter(({ repositoryId }) => repositoryId === pointRepository(state)?.id)
+    .filter((point) =>
+      point.onNodes ? !hasLostCopies(state, point) : point.repositoryId === pointRepository(state)?.id,
+    )
     .map((point) => ({
       ...point,
       claims: point.parts.map(({ claim }) => claim),
@@ -45,6 +48,10 @@ export const pointRepository = (state: State): Repository | null =>
 /** All tasks of one restore, including finished ones. */
 export const restoreTasksOf = (state: State, { group }: KeptVolumes): GroupedTask[] =>
   allTasks(state).filter((task): task is GroupedTask => task.action === 'replace' && task.group?.id === group);
+
+/** The names of the points that a restore is using. */
+export const pointsBeingRestored = (state: State, { kept }: PointRecord): string[] =>
+  kept.filter((restore) => !restoreTasksOf(state, restore).every(isFinished)).map(({ point }) => point);
 
 /** The old volumes that a restore actually replaced, except those that an administrator has reused since. */
 export const retiredBy = (state: State, { volumes }: KeptVolumes): PersistentVolume[] =>

@@ -66,5 +66,5 @@ export function bringsBackClaims(
 export const hasClaim = ({ backup }: OpenedBackup, namespace: string, claim: string): boolean =>
   get(backup.state, claimKey(namespace, claim)) !== null;
 
-export const sharesRepository = ({ repositoryId }: PointSummary, { contents }: OpenedBackup): boolean =>
-  repositoryId === contents?.repositoryId;
+export const sharesRepository = ({ repositoryId, onNodes }: PointSummary, { contents }: OpenedBackup): boolean =>
+  onNodes === undefined && repositoryId === contents?.repositoryId;

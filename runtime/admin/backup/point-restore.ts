@@ -46,12 +46,18 @@ export function describePoints(namespace: string, points: readonly PointSummary[
     `a ${point.reason}`,
     point.claims.join(),
     mebibytes(point.bytes),
-    point.phase === 'failed' ? `failed: ${point.message}` : point.phase,
+    stateOf(point),
   ]);
   return [
     table(['POINT', 'TIME', 'AGE', 'BEFORE', 'VOLUMES', 'SIZE', 'STATE'], rows),
     `To restore only the data of one, run \`shoal restore --namespace ${namespace} --before TIME\`.`,
   ].join('\n');
+}
+
+function stateOf({ phase, message, parts }: PointSummary): string {
+  if (phase === 'failed') return `failed: ${message}`;
+  const nodes = new Set(parts.flatMap(({ snapshot }) => snapshot?.copy?.node ?? []));
+  return nodes.size === 0 ? phase : `${phase} on ${[...nodes].join()}`;
 }
 
 export async function confirmRestore(namespace: string, { yes }: { readonly yes?: boolean }): Promise<void> {

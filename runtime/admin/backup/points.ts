@@ -38,23 +38,41 @@ export async function listPoints(scope: PointScope): Promise<PointList> {
   });
 }
 
-/**
- * Takes a restore point, and resolves once it has a full copy of each claim. With `request.isRequired`, also waits for
- * its upload. At the timeout it gives the point up, except that `acceptsCopying` returns one whose instant is fixed.
- * With `needsOnlyInstant`, it returns such a point at once. The time for which a local volume is copied while its pods
- * run doesn't count, up to a total of `totalMsMax`.
- */
+export interface PointWait {
+  /** Waits for the upload too. */
+  readonly needsUpload?: boolean;
+  /** At the timeout, returns a point whose instant is fixed. */
+  readonly acceptsCopying?: boolean;
+  /** Returns such a point at once. */
+  readonly needsOnlyInstant?: boolean;
+  /** The time for which a local volume is copied while its pods run doesn't count, up to this total. */
+  readonly totalMsMax?: number;
+  /** No wait makes it give up before `totalMsMax`. */
+  readonly isPatient?: boolean;
+}
+
+/** Takes a restore point, and resolves once it has a full copy of each claim. At the timeout it gives the point up. */
 export async function takePoint(
   scope: PointScope,
   request: Omit<PointRequest, 'name'>,
   timeoutMs: number,
-  { acceptsCopying = false, needsOnlyInstant = false, totalMsMax = timeoutMs } = {},
+  {
+    needsUpload = false,
+    acceptsCopying = false,
+    needsOnlyInstant = false,
+    totalMsMax = timeoutMs,
+    isPatient = false,
+  }: PointWait = {},
 ): Promise<PointSummary> {
   const name = `${stampOf(computer().wallMs())}-${computer().randomUUID().slice(0, 4)}`;
   const startMs = computer().nowMs();
   let polledAtMs = startMs;
   let allowedMs = timeoutMs;
-  const isReady = (point: PointSummary): boolean => (request.isRequired ? !isPending(point) : point.phase !== 'taking');
+  function isReady(point: PointSummary): boolean {
+    // A copy that stays on its node is stored in a moment.
+    const awaitsStorage = needsUpload || (point.onNodes !== undefined && !needsOnlyInstant);
+    return awaitsStorage ? !isPending(point) : point.phase !== 'taking';
+  }
   await send(scope, 'POST', '/take', { ...request, name });
   try {
     return await watchPoint(scope, name, (point, { precopying = [] }) => {
@@ -65,7 +83,9 @@ export async function takePoint(
       polledAtMs = nowMs;
       if (nowMs - startMs <= allowedMs) return false;
       if (acceptsCopying && isCopying(point)) return true;
-      throw new Error(`it took more than ${goDuration(Math.round(allowedMs))}`);
+      const limitMs = isPatient ? Math.max(allowedMs, totalMsMax) : allowedMs;
+      if (nowMs - startMs <= limitMs) return false;
+      throw new Error(`it took more than ${goDuration(Math.round(limitMs))}`);
     });
   } catch (error) {
     await abandonPoint(scope, name);

@@ -4,6 +4,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { gapMsOf, setAsideAdvice, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
+import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import { volumesPath } from '../../../cluster/state/volumes/volume-listing.ts';
 import type { VolumeList } from '../../../cluster/state/volumes/volume-listing.ts';
 import { ApiError } from '../../../sdk/client.ts';
@@ -198,14 +199,13 @@ async function restoreData(failed: FailedDeployment, rollback: AutomaticRollback
   const { namespace, store, target } = rollback;
   const message = `Release ${store.get().operation?.target} failed, and the data went back to that of release ${target.number}`;
   let note = '';
-  async function savePresent(): Promise<string> {
-    const request = { reason: 'rollback', claims: data.claims, isRequired: true, keep: data.point.name } as const;
-    const point = await takePoint(rollback, request, failed.flags.timeout).catch((error: unknown) => {
-      throw new Error(`the data stays as it is, because it could not be saved first: ${messageOf(error)}`);
-    });
-    const unsaved = point.lacking.find(({ claim }) => data.point.claims.includes(claim));
-    if (unsaved !== undefined)
-      throw new Error(`the data stays as it is, because ${unsaved.claim} could not be saved first: ${unsaved.reason}`);
+  async function savePresent(): Promise<string | undefined> {
+    const point = await takeWholePoint(rollback, data, failed.flags.timeout);
+    if (typeof point === 'string') {
+      failed.interruption.signal.throwIfAborted();
+      note = `\nWhat was written since is set aside in the replaced volumes alone, because ${point}. See \`shoal status\`.`;
+      return undefined;
+    }
     failed.interruption.signal.throwIfAborted();
     await setAside(rollback, { point: point.name, message });
     computer().console.log(`Took the restore point ${point.name} of the present data.`);
@@ -214,4 +214,17 @@ async function restoreData(failed: FailedDeployment, rollback: AutomaticRollback
   }
   await rollBackData(rollback, data, failed.flags.timeout, { beforeStop: rollback.serving.end, savePresent });
   return note;
+}
+
+/** A stored point of all the data that is about to be replaced, or else why there is none. */
+async function takeWholePoint(rollback: Rollback, data: DataPlan, timeoutMs: number): Promise<PointSummary | string> {
+  const request = { reason: 'rollback', claims: data.claims, isRequired: true, keep: data.point.name } as const;
+  try {
+    const point = await takePoint(rollback, request, timeoutMs, { needsUpload: true });
+    const unsaved = point.lacking.find(({ claim }) => data.point.claims.includes(claim));
+    return unsaved === undefined ? point : `a restore point can't have ${unsaved.claim}: ${unsaved.reason}`;
+  } catch (error) {
+    if (error instanceof StillServing) throw error;
+    return `no restore point was taken: ${messageOf(error)}`;
+  }
 }

@@ -49,8 +49,8 @@ export interface DataPlan {
 export interface AutomaticSteps {
   /** Runs after the last long step, just before the services stop. */
   beforeStop(): Promise<void>;
-  /** Returns a stored restore point of the data that is about to be replaced. */
-  savePresent(): Promise<string>;
+  /** Returns a stored restore point of the data that is about to be replaced, if it could take one. */
+  savePresent(): Promise<string | undefined>;
 }
 
 /** A pod still terminating this long after its grace period is assumed to be on an unreachable node. */

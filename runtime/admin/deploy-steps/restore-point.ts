@@ -5,7 +5,7 @@ import { pointLimits } from '../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { at } from '../../../cluster/objects/fields.ts';
 import { isCopying, isPending } from '../../../cluster/objects/records/backups/restore-points.ts';
-import type { PointSummary } from '../../../cluster/protocol/restore-points.ts';
+import type { PointList, PointSummary } from '../../../cluster/protocol/restore-points.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { gapText } from '../backup/gaps.ts';
 import { abandonPoint, endRestore, listPoints, takePoint } from '../backup/points.ts';
@@ -25,7 +25,10 @@ import { warn } from './report.ts';
 
 export interface PlannedPoint extends PointScope {
   readonly claims: readonly string[];
+  /** The deployment waits for the upload. */
   readonly isRequired: boolean;
+  /** The deployment goes on if the point fails. */
+  readonly isOptional: boolean;
   /** The deployment can't go on while the point is being copied, because it is required or a volume is to grow. */
   readonly needsFullCopy: boolean;
   /** The restore point to protect from pruning, because a rollback needs it until this deployment has begun. */
@@ -35,7 +38,8 @@ export interface PlannedPoint extends PointScope {
 
 export const requiresPoint = ({ project }: NextRelease): boolean => at(project, 'x-shoal.restore_point') === 'required';
 
-const skipAdvice = 'To deploy without one, pass --no-restore-point';
+const skipAdvice =
+  'To deploy without one, pass --no-restore-point. If a point can never be taken, say `x-shoal: {restore_point: optional}` in the file';
 
 /**
  * Decides whether to take a restore point, and prints that line of the plan. Returns null if none is to be taken.
@@ -59,20 +63,30 @@ export async function planPoint(
     return null;
   }
   const isRequired = requiresPoint(next);
-  const needsFullCopy = isRequired || growing.some((claim) => claims.includes(claim));
-  const { obstacle, points, isDisposable = false, backingUp = [] } = await listPoints({ client, namespace });
-  if (obstacle === null) {
-    print(`A restore point of ${claims.join(', ')} is taken first, because ${cause}.`);
-    const limit = needsFullCopy ? '' : `, for at most ${pointLimits.delayMsMax / 1000} s`;
-    if (backingUp.length > 0)
-      print(`A running backup is saving ${backingUp.join(', ')}, so the point may have to wait for it${limit}.`);
-    if (points.some(isCopying)) print(`An earlier point is still being copied, so this one may have to wait${limit}.`);
-    return { client, namespace, claims, isRequired, needsFullCopy, keep: pointToKeep(next.store.get()), print };
+  const isOptional = at(next.project, 'x-shoal.restore_point') === 'optional';
+  const list = await listPoints({ client, namespace });
+  if (list.obstacle !== null) {
+    if (!isOptional && list.isDisposable !== true)
+      throw new Error(
+        `nothing was changed, because ${cause}, and no restore point can be taken: ${list.obstacle}. ${skipAdvice}`,
+      );
+    print(`There will be no way back for the data: ${cause}, and ${list.obstacle}.`);
+    return null;
   }
-  if (isRequired && !isDisposable)
-    throw new Error(`the project requires a restore point, but ${obstacle}. ${skipAdvice}`);
-  print(`There will be no way back for the data: ${cause}, and ${obstacle}.`);
-  return null;
+  const needsFullCopy = isRequired || growing.some((claim) => claims.includes(claim));
+  print(`A restore point of ${claims.join(', ')} is taken first, because ${cause}.`);
+  for (const line of waitLines(list, isOptional && !needsFullCopy)) print(line);
+  const all = next.store.get();
+  // The nodes keep only the newest point, unless an older one is from before a deployment that has failed.
+  const keep = list.staysOnNodes === true && all.operation === undefined ? undefined : pointToKeep(all);
+  return { client, namespace, claims, isRequired, isOptional, needsFullCopy, keep, print };
+}
+
+function waitLines({ points, backingUp = [] }: PointList, isLimited: boolean): string[] {
+  const limit = isLimited ? `, for at most ${pointLimits.delayMsMax / 1000} s` : '';
+  const backup = `A running backup is saving ${backingUp.join(', ')}, so the point may have to wait for it${limit}.`;
+  const earlier = `An earlier point is still being copied, so this one may have to wait${limit}.`;
+  return [...(backingUp.length > 0 ? [backup] : []), ...(points.some(isCopying) ? [earlier] : [])];
 }
 
 /**
@@ -110,21 +124,24 @@ export async function takePlannedPoint(
 
 /** Rejects if the point fails, and the deployment must not go on without it. */
 async function takeOrGoOn(planned: PlannedPoint, flags: DeployFlags): Promise<PointSummary | undefined> {
-  const { claims, isRequired, needsFullCopy, keep } = planned;
+  const { claims, isRequired, isOptional, needsFullCopy, keep } = planned;
   const timeoutMs = needsFullCopy ? flags.timeout : pointLimits.delayMsMax;
-  const request = { reason: 'deployment', claims, isRequired, keep } as const;
+  const request = { reason: 'deployment', claims, isRequired: !isOptional, keep } as const;
+  const wait = {
+    needsUpload: isRequired,
+    acceptsCopying: !needsFullCopy,
+    totalMsMax: flags.timeout,
+    isPatient: !isOptional,
+  };
   let point: PointSummary;
   try {
-    point = await takePoint(planned, request, timeoutMs, { acceptsCopying: !needsFullCopy, totalMsMax: flags.timeout });
+    point = await takePoint(planned, request, timeoutMs, wait);
   } catch (error) {
     const failure = `no restore point was taken: ${messageOf(error)}`;
-    if (isRequired) throw new Error(`${failure}. The project requires one, so nothing was changed. ${skipAdvice}`);
-    warn(`${failure}. With \`x-shoal: {restore_point: required}\`, a point may take longer`);
-    await askToGoOn('Deploy with no way back for the data?', flags);
+    if (!isOptional) throw new Error(`nothing was changed, because ${failure}. ${skipAdvice}`);
+    warn(`the data has no way back, because ${failure}`);
     return undefined;
   }
-  const lost = point.lacking.filter(({ isLost }) => isLost).map(({ claim }) => claim);
-  if (lost.length > 0) await askToGoOn(`A node was lost. Deploy with no way back for ${lost.join(', ')}?`, flags);
   if (!isCopying(point)) return point;
   warn(
     `the restore point is still being copied after ${timeoutMs / 1000} s. It keeps the data from before this deployment, ` +

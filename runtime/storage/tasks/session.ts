@@ -24,6 +24,8 @@ import { foreignPath } from './foreign-source.ts';
 import { saveBlobs } from './image-blobs.ts';
 import { dropLiveSnapshot, savedRangesSuffix, SnapshotInterrupted, takeLiveSnapshot } from './live-snapshot.ts';
 import type { LiveSnapshot } from './live-snapshot.ts';
+import { keepCopy, restoreCopy } from './point-copy.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { createPodPause } from './pod-pause.ts';
 import { runChecked, script, diskBytesOf } from './programs.ts';
 import {
@@ -53,7 +55,7 @@ export interface Session {
 }
 
 interface Captured extends Omit<Saved, 'snapshot'> {
-  readonly repository: Repository;
+  readonly repository: Repository | null;
   readonly source: Source | { readonly sent: Snapshot | null };
 }
 
@@ -75,6 +77,9 @@ const markChangedScript = 'find "$1" -type f -newerct "@$(($(stat -c %Y "$2") - 
 /** Marks a volume whose store may be filling an image, for the session that clears up after a killed one. */
 const copyingSuffix = '.copying';
 
+/** Its handle names a snapshot that stays on the node. */
+const keptSnapshotId = 'ffffffff';
+
 const unpausedAdvice = 'pass --max-pause 0s to read the files while the pods run';
 
 const stored = (snapshot: Snapshot | null): Pick<Saved, 'snapshot' | 'empty'> =>
@@ -84,6 +89,11 @@ const withDiskBytes = (snapshot: Snapshot, diskBytes: number): Snapshot =>
   snapshot.id === emptySnapshotId || Number.isNaN(diskBytes) ? snapshot : { ...snapshot, diskBytes };
 
 const roomReply = (hasRoom: boolean): TaskReply => (hasRoom ? { ok: true } : { ok: true, lacksRoom: true });
+
+function noRoomToKeep({ neededBytes, spareBytes, lacksInodes }: SnapshotRoom): NoRoom {
+  if (lacksInodes === true) return new NoRoom('its copy needs more inodes than the disk can spare');
+  return new NoRoom(`its copy needs ${mebibytes(neededBytes)}, and the disk can spare ${mebibytes(spareBytes)}`);
+}
 
 function requireVisible(pids: Pids): void {
   if (pids.some((each) => each.length === 0))
@@ -209,7 +219,7 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
   /** Returns whether the full copy has room. */
   async function stage({ repository, source: { kind, handle } }: StageCall): Promise<boolean> {
-    checkedId ??= await openRepository(repository, signal);
+    if (repository !== null) checkedId ??= await openRepository(repository, signal);
     if (kind === 'replicated') {
       const image = await imageFor(handle);
       staged = { image };
@@ -233,13 +243,14 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
   async function capture(call: CaptureCall, pids: Pids, findPids: () => Promise<Pids>): Promise<Captured> {
     const { repository, source } = call;
-    const repositoryId = checkedId ?? (await openRepository(repository, signal));
+    const repositoryId = repository === null ? '' : (checkedId ?? (await openRepository(repository, signal)));
     // A staged capture may be followed by one in turn.
     checkedId = call.isStaged === true ? repositoryId : null;
     const known = { repository, repositoryId, pausedMs: 0, consistency: 'point-in-time' } as const;
     if (source.kind === 'replicated') {
       const image = await imageFor(source.handle);
       if (call.isStaged === true && !image.isAllocated) throw new SnapshotInterrupted('its copy has no room');
+      if (repository === null && !image.isAllocated) throw noRoomToKeep(image.room);
       await snapshotCopy(image, source.isLasting === true);
       return {
         ...known,
@@ -285,6 +296,7 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
       }
     }
 
+    if (repository === null) throw noRoomToKeep(room);
     // There is no room for a copy. Most data is sent while the pods run, and only what has changed while they pause.
     const stamp = `${to}.began`;
     await runChecked(script('touch "$1"; sync -f "$2"', stamp, from), { signal });
@@ -357,10 +369,15 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     return podPause.begin({ findPids: () => Promise.resolve(pids), pauseMsMax, overdue });
   }
 
-  async function upload({ claim, tags = [] }: UploadCall): Promise<Saved> {
+  async function upload({ claim, tags = [], keepAs }: UploadCall): Promise<Saved> {
     if (captured === null || copying !== null) throw new Error('there is no snapshot to upload');
     const { repository, source, ...saved } = captured;
     if ('sent' in source) return { ...saved, ...stored(source.sent) };
+    if (repository === null) {
+      if (keepAs === undefined) throw new Error('the snapshot has neither a repository nor a handle');
+      const kept = await keepCopy(source, join(dir, 'volumes', keepAs), signal);
+      return { ...saved, snapshot: { id: keptSnapshotId, ...kept } };
+    }
     const bounded = AbortSignal.any([signal, ...(live ? [live.lost] : [])]);
     try {
       const snapshot = await save(repository, source, [claim, ...tags].join(), bounded);
@@ -379,8 +396,8 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
 
   async function restore(call: RestoreCall): Promise<void> {
     const { repository, snapshot, target } = call;
-    await findRepository(repository, signal);
-    meter.begin('downloading', snapshot.bytes);
+    if (repository !== null) await findRepository(repository, signal);
+    meter.begin(repository === null ? 'copying' : 'downloading', snapshot.bytes);
     if ('handle' in target) {
       // A snapshot of an earlier release doesn't say how sparse it is, so it gets one try.
       const { diskBytes = call.lackedRoom === true ? Infinity : 0 } = snapshot;
@@ -388,9 +405,9 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     }
     // A replicated volume's room is allocated when it is created.
     try {
-      await restoreSnapshot(repository, snapshot, target.path, signal);
+      await fill(call, target.path, signal);
     } catch (error) {
-      if (!/no space left/i.test(messageOf(error))) throw error;
+      if (repository === null || !/no space left/i.test(messageOf(error))) throw error;
       // Restic fills the holes of sparse files: all before 0.15, and small ones since. cp makes them again.
       const staged = join(await emptyScratch('restored'), 'data');
       mkdirSync(staged);
@@ -402,19 +419,21 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     }
   }
 
+  async function fill({ repository, snapshot }: RestoreCall, path: string, bounded: AbortSignal): Promise<void> {
+    if (repository !== null) return restoreSnapshot(repository, snapshot, path, bounded);
+    if (snapshot.copy === undefined) throw new Error('the snapshot is neither in a repository nor on this node');
+    await restoreCopy(join(dir, 'volumes', snapshot.copy.handle), path, await emptyScratch('point'), bounded);
+  }
+
   /** Leaves the directory empty if the disk has no room. */
-  async function restoreOnNodeDisk(
-    { repository, snapshot }: RestoreCall,
-    path: string,
-    neededBytes: number,
-  ): Promise<void> {
-    if (snapshot.id === emptySnapshotId) return restoreSnapshot(repository, snapshot, path, signal);
+  async function restoreOnNodeDisk(call: RestoreCall, path: string, neededBytes: number): Promise<void> {
+    if (call.snapshot.id === emptySnapshotId) return fill(call, path, signal);
     const empty = (): Promise<string> => runChecked(['find', path, '-mindepth', '1', '-delete'], { signal });
     // An earlier attempt's files don't count against this one.
     await empty();
     try {
       const write = { subject: 'the restore', path, neededBytes, floorBytes: floorBytes(path, thresholds), signal };
-      await withRoom(write, (bounded) => restoreSnapshot(repository, snapshot, path, bounded));
+      await withRoom(write, (bounded) => fill(call, path, bounded));
     } catch (error) {
       if (error instanceof NoRoom) await empty();
       throw error;

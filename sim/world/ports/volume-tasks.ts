@@ -16,7 +16,7 @@ import type { Host, Process, Surroundings } from './surroundings.ts';
 
 export interface SimVolumeTasks {
   open(process: Process): VolumeTasksPort;
-  /** By snapshot id. */
+  /** By snapshot id. It also has the snapshots that stay on a node, for the audits, but those are restored from there. */
   readonly repository: Map<string, Contents>;
   /** The scheduled backups that got as far as the state, oldest first. */
   readonly backups: ClusterBackup[];
@@ -72,6 +72,11 @@ const signalMsMax = 50;
 export const readLocal = ({ files }: SimStorage, handle: string): readonly number[] | null =>
   files.has(`/volumes/${handle}`) ? JSON.parse(files.get(`/volumes/${handle}/blocks`) ?? '[]') : null;
 
+function keepCopy({ files }: SimStorage, handle: string, contents: Contents | null): void {
+  files.set(`/volumes/${handle}`, '');
+  files.set(`/volumes/${handle}/blocks`, JSON.stringify(contents?.blocks ?? []));
+}
+
 /** Without a pause, a local volume is not copied. */
 const isReadLive = (call: TaskCall): boolean =>
   call.call === 'capture' && call.source.kind === 'local' && call.source.pauseMsMax === 0;
@@ -92,6 +97,11 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
 
   /** What the call reads. Null if that is missing, and undefined if it reads no volume or snapshot. */
   function sourceOf({ storage, engine }: Host, call: TaskCall): Contents | null | undefined {
+    if (call.call === 'restore' && call.snapshot.copy !== undefined) {
+      const { handle } = call.snapshot.copy;
+      const blocks = readLocal(storage, handle);
+      return blocks && { volume: handle, blocks };
+    }
     if (call.call === 'restore') return tasks.repository.get(call.snapshot.id) ?? null;
     if (call.call !== 'capture' && call.call !== 'copy') return undefined;
     const { kind, handle } = call.call === 'copy' ? { kind: 'local', handle: call.handle } : call.source;
@@ -190,6 +200,7 @@ export function createSimVolumeTasks({ hasHealed, state }: Surroundings, random:
           if (pending !== op) return;
           if (!ok) return fail();
           if (call.call === 'upload' && captured !== null) tasks.repository.set(snapshot, captured);
+          if (call.call === 'upload' && call.keepAs !== undefined) keepCopy(machine.storage, call.keepAs, captured);
           succeeded();
           const taken = { id: snapshot, bytes: 1, root: { uid: 0, gid: 0, mode: 0o755 } };
           reply(op, {

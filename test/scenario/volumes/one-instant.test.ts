@@ -211,7 +211,7 @@ test('--max-pause 0s pauses nothing, and the gap covers the uploads', async () =
 });
 
 test('if a node is late, the pause ends at its limit, and a point keeps its precopies for a short gap', () => {
-  const shop = openShop({ annotations: { db: lock } });
+  const shop = openShop({ annotations: { db: lock }, pauseMsMax: 2_000 });
   const hooks = shop.watchHooks();
   shop.takesMs = (call) => (call.isStaged && call.claim === 'rows' ? 3_000 : slowPhotos(call));
   const point = shop.point();
@@ -220,8 +220,12 @@ test('if a node is late, the pause ends at its limit, and a point keeps its prec
   assert.equal([shop.count('precopy'), shop.count('capture'), hooks.held.size, hooks.atOnce], [2, 4, 2, 1]);
   assert.ok(point.gapMs < 5_000 && point.gapMs >= 40 * Math.abs(shop.surplus(point.parts)));
   assert.match(describePoint(point, point.claims), /Its volumes were taken up to \ds apart.*limit of 2s/);
+});
 
-  assert.is(shop.point({ name: 'required', isRequired: true }).gapMs, 0, 'it may pause for as long as a backup');
+test('a point may pause the pods as long as a backup may', () => {
+  const shop = openShop();
+  shop.takesMs = ({ isStaged }) => (isStaged ? 15_000 : undefined);
+  assert.is(shop.point().gapMs, 0);
 });
 
 for (const step of ['precopy', 'stage'])
@@ -301,8 +305,8 @@ test('a pod that starts during the pause voids it', () => {
   assert.equal([point.phase, point.gapCause], ['stored', 'on node peer-2, a container started during the pause']);
 });
 
-test('if a node is lost in the pause, the other resumes in time, and a point lacks the lost volume', () => {
-  const shop = openShop();
+test('if a node is lost in the pause, the other resumes in time, and an optional point lacks the lost volume', () => {
+  const shop = openShop({ pauseMsMax: 2_000 });
   shop.inPause(() => shop.scene.world.crash(3));
   const { phase, claims: saved, lacking } = shop.point();
   assert.equal([phase, saved], ['stored', ['photos']]);

@@ -98,7 +98,7 @@ function shop() {
   const scope = { client: { request }, namespace: 'default' };
   const points = () => pointSummaries(state(), 'default');
   const take = (more = {}, timeoutMs = 120_000) =>
-    takePoint(scope, { reason: 'deployment', claims: names, ...more }, timeoutMs);
+    takePoint(scope, { reason: 'deployment', claims: names, ...more }, timeoutMs, { needsUpload: more.isRequired });
   const calls = (kind) => tools.calls.filter(({ call }) => call === kind);
   return { ...scene, scene, tools, state, create, readyPods, scope, points, take, calls };
 }
@@ -118,7 +118,7 @@ test('a restore point that is taken in turn snapshots all claims before uploadin
   assert.not.ok(overlap(pauses));
   assert.equal(
     pauses.map(({ source }) => source.pauseMsMax),
-    [1_000, 1_000],
+    [20_000, 20_000],
   );
 
   tools.replyTo = ({ call, source }) => ({ lacksRoom: call === 'stage', isLive: source?.kind === 'replicated' });
@@ -357,7 +357,8 @@ test("restore point requests are limited to the user's namespace, capped in numb
   call(1, 'DELETE', '/api/v1/namespaces/other');
   until('the point to go with its namespace', () => allPoints(state()).every((each) => each.uid !== uid), 60_000);
   call(1, 'DELETE', '/shoal/v1/backup/schedule');
-  assert.match((await listPoints(scope)).obstacle, 'shoal backup schedule --repository');
+  const { obstacle, staysOnNodes, points: left } = await listPoints(scope);
+  assert.equal([obstacle, staysOnNodes, left], [null, true, []]);
 });
 
 /** Takes a point, and begins to go back to it. */

@@ -115,6 +115,28 @@ test('an automatic rollback copies the present data before it stops the services
     assert.match(await failing, 'Rolled back: release 1 serves again');
   }));
 
+test('an automatic rollback needs no repository', () =>
+  withShop(shopAt(1), async (shop) => {
+    await shop.succeeds('backup schedule --off');
+    const volume = shop.volume();
+    assert.match(
+      await shop.fails('deploy', shopAt('errs')),
+      /Rolled back: release 1 serves again[^]*set aside in the restore point/,
+    );
+    assert.is.not(shop.volume(), volume);
+    assert.not.match(shop.problem('DataSetAside'), '--key-file');
+  }));
+
+test('an automatic rollback goes on without a point of the present data, and sets the replaced volumes aside', () =>
+  withShop(shopAt(1), async (shop) => {
+    const volume = shop.volume();
+    const failing = shop.fails('deploy --timeout 2m', shopAt('errs'));
+    await shop.cluster.within(60_000, () => shop.tagsOf('web') === 'errs');
+    callsTake(shop, { capture: 3_600_000 });
+    assert.match(await failing, /Rolled back: release 1 serves again[^]*in the replaced volumes alone/);
+    assert.match(shop.problem('VolumesSetAside'), volume);
+  }));
+
 const stateless = (tag, more) => composeFile({ web: site(tag, { ...independent, ...more }) });
 
 test('a hang or a 503 fails only at the timeout, where a rollback is asked for and the site worked before', () =>

@@ -100,7 +100,7 @@ export async function withShop(first, play, options) {
     declines: (line, file) => type(1, line, file, [], () => 'n'),
     /** Kills the command at the request after the write that matches. */
     killedAfter: (match, line, file) => type(null, line, file, [{ kind: 'kill', match, request: 1 }]),
-    killedOnSaying: (printed, line) => type(null, line, first, [{ kind: 'kill', printed }]),
+    killedOnSaying: (printed, line, file) => type(null, line, file, [{ kind: 'kill', printed }]),
     tagsOf: (service) => containersOf(service).map(tagOf).join(),
     volume: () => get(cluster.state(), 'core/persistentvolumeclaims/shop/data').spec.volumeName,
     problem: (reason) => machines[0].life.peer.status().problems.find((each) => each.reason === reason)?.message,

@@ -107,7 +107,9 @@ export async function deployStores(cluster: DatabaseCluster, options: Options) {
   async function takeRestorePoint(): Promise<Save> {
     if (!isScheduled) await backUp();
     const scope = { client: { request }, namespace };
-    const { parts } = await takePoint(scope, { reason: 'deployment', claims, isRequired: true }, patienceMs);
+    const { parts } = await takePoint(scope, { reason: 'deployment', claims, isRequired: true }, patienceMs, {
+      needsUpload: true,
+    });
     return {
       flags: ['--before', new Date().toISOString()],
       snapshotOf: (name) => parts.find(({ claim }) => claim === name).snapshot.id,

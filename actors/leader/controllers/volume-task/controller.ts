@@ -26,7 +26,9 @@ import {
   withoutProgress,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask, RestoreTask, Task } from '../../../../cluster/objects/records/backups/volume-task.ts';
-import { pointRecords } from '../../../../cluster/objects/records/backups/restore-points.ts';
+import { deletedVolumes } from '../../../../cluster/objects/records/volumes/deleted-volume.ts';
+import type { DeletedVolume } from '../../../../cluster/objects/records/volumes/deleted-volume.ts';
+import { pointRecordKey, pointRecords } from '../../../../cluster/objects/records/backups/restore-points.ts';
 import type { PointRecord } from '../../../../cluster/objects/records/backups/restore-points.ts';
 import { substituteNodeFor } from '../../../../cluster/state/backups/snapshot-node.ts';
 import { isInTheWay } from '../../../../cluster/state/backups/snapshot-order.ts';
@@ -80,6 +82,7 @@ const awaited: ReadonlySet<string> = new Set([
   storage.claims,
   storageNodes,
   volumeRecords,
+  deletedVolumes,
 ]);
 
 function affectedTasks(state: State, { key, type, object, previous }: Change): readonly string[] {
@@ -103,9 +106,13 @@ function concernsJoint(state: State, task: Task | null): boolean {
 const waitingTasks = (state: State): readonly string[] =>
   list<Task>(state, volumeTasks).flatMap(({ after, metadata }) => (after === undefined ? [] : taskKey(metadata.name)));
 
-function affectedPoints(state: State, { key, type }: Change): readonly string[] {
+function affectedPoints(state: State, { key, type, object }: Change): readonly string[] {
   const { resource } = splitKey(key);
   if (resource === pointRecords) return [key];
+  if (resource === deletedVolumes) {
+    const { point, claim } = object as DeletedVolume;
+    return point === undefined ? [] : [pointRecordKey(claim.namespaceUid)];
+  }
   const matters = resource === volumeTasks || (resource === resources.namespaces && type === 'DELETED');
   return matters ? keysOfAll(state, pointRecords) : [];
 }

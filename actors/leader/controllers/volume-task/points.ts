@@ -22,17 +22,20 @@ import type {
   RestorePoint,
 } from '../../../../cluster/objects/records/backups/restore-points.ts';
 import {
+  copyHandleOf,
   hasFullCopy,
   hasLastingSnapshot,
   isFinished,
   isJoining,
   volumeTasks,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
-import type { BackupTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import type { BackupTask, Snapshot } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import { announceCopy, hasLostCopies } from '../../../../cluster/state/backups/point-copies.ts';
 import { isNodeReady } from '../../../../cluster/state/backups/volume-tasks.ts';
 import { namespaceUidOf } from '../../../../cluster/state/projects/project-runs.ts';
 import {
   endPoint,
+  pointsBeingRestored,
   restoreTasksOf,
   retiredBy,
   tasksOfPoint,
@@ -133,7 +136,10 @@ function finish(state: State, record: PointRecord, point: RestorePoint, nowWallM
   const isCopied = !uploading.some((task) => task.isCopying === true);
   const held = uploading.filter((task) => task.point?.holdsUpload === true && (isCopied || task.isLive === true));
   if (held.length > 0)
-    return held.map((task) => updateOp(volumeTasks, task, { ...task, point: { holdsUpload: false } }));
+    return held.flatMap((task) => [
+      updateOp(volumeTasks, task, { ...task, point: { holdsUpload: false } }),
+      ...(task.keepsCopy ? [announceCopy(state, record, point, task, { uid: task.metadata.uid, nowWallMs })] : []),
+    ]);
 
   if (point.phase === 'taking') {
     // The deployment that waits for this restore point will restart pods, which would abort a live snapshot or a post hook.
@@ -148,12 +154,27 @@ function finish(state: State, record: PointRecord, point: RestorePoint, nowWallM
     return [updatePoint(record, { ...point, phase, capturedAtMs: point.capturedAtMs ?? nowWallMs, message })];
   }
   if (uploading.length > 0) return [];
-  const parts = backups.map(({ claim, metadata, saved }) => ({
-    claim: claim.name,
-    task: metadata.name,
-    snapshot: saved?.empty ?? saved?.snapshot ?? null,
+  const parts = backups.map((task) => ({
+    claim: task.claim.name,
+    task: task.metadata.name,
+    snapshot: snapshotOf(task),
   }));
   return endPoint(state, record, { ...point, phase: 'stored', parts }, nowWallMs);
+}
+
+function snapshotOf(task: BackupTask): Snapshot | null {
+  const snapshot = task.saved?.empty ?? task.saved?.snapshot ?? null;
+  if (snapshot === null || !task.keepsCopy) return snapshot;
+  return { ...snapshot, copy: { node: task.node ?? '', handle: copyHandleOf(task) } };
+}
+
+/** Whether a point on the nodes has lost a copy, or a newer point has taken its place. */
+function isObsolete(state: State, { points }: PointRecord, point: RestorePoint): boolean {
+  if (point.onNodes === undefined || point.phase !== 'stored') return false;
+  if (hasLostCopies(state, point)) return true;
+  const newest = points.find(({ phase, onNodes }) => phase === 'stored' && onNodes !== undefined);
+  const isKept = points.some((each) => (each === newest || isPending(each)) && each.onNodes?.keep === point.name);
+  return point !== newest && !isKept;
 }
 
 function prune(state: State, record: PointRecord, nowWallMs: number): readonly Op[] {
@@ -161,7 +182,7 @@ function prune(state: State, record: PointRecord, nowWallMs: number): readonly O
   const isRecent = (atMs: number, countedMs = 0): boolean =>
     Math.min(nowWallMs - atMs, countedMs) < pointLimits.ageMsMax;
   const isUnderWay = (restore: KeptVolumes): boolean => !restoreTasksOf(state, restore).every(isFinished);
-  const inUse = record.kept.filter(isUnderWay).map(({ point }) => point);
+  const inUse = pointsBeingRestored(state, record);
   const hasNamespace = namespaceUidOf(state, record.namespace) === record.metadata.name;
   function needsVolumes(restore: KeptVolumes): boolean {
     const undoPoint = record.points.find(({ name }) => name === restore.unsaved?.undoPoint);
@@ -174,8 +195,9 @@ function prune(state: State, record: PointRecord, nowWallMs: number): readonly O
     return [updateOp(pointRecords, record, { ...record, kept: unmarked })];
   }
   const setAside = hasNamespace ? record.setAside : undefined;
-  const isWanted = ({ name, takenAtMs, countedMs }: RestorePoint): boolean =>
-    name === setAside?.point || (hasNamespace && isRecent(takenAtMs, countedMs));
+  const isWanted = (point: RestorePoint): boolean =>
+    point.name === setAside?.point ||
+    (hasNamespace && isRecent(point.takenAtMs, point.countedMs) && !isObsolete(state, record, point));
   const points = record.points.filter((point) => isPending(point) || inUse.includes(point.name) || isWanted(point));
   const isSetAside = ({ group, unsaved }: KeptVolumes): boolean => group === setAside?.group || unsaved !== undefined;
   const newest = record.kept

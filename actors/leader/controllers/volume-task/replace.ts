@@ -23,6 +23,7 @@ import {
   volumeTasks,
 } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import type { ReplaceTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
+import { isCopyLost } from '../../../../cluster/state/backups/point-copies.ts';
 import { pointRecordOf } from '../../../../cluster/state/backups/restore-points.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import { recordOf } from '../../../../cluster/state/volumes/replicated-volumes.ts';
@@ -130,7 +131,18 @@ function obstacleOf(state: State, task: ReplaceTask): string | null {
   if (needed === null || isDeleting(needed)) return `${task.absent ? 'the namespace' : `claim ${name}`} was deleted`;
   if (task.absent && get(state, claimKey(namespace, name)) !== null)
     return `claim ${name} was created meanwhile; try again`;
-  return moveTargetClaim(state, task) === null ? `the new volume of claim ${name} was deleted` : null;
+  return moveTargetClaim(state, task) === null
+    ? `the new volume of claim ${name} was deleted`
+    : copyObstacleOf(state, task);
+}
+
+/** A restore point's copy can fill a volume only on its own node. */
+function copyObstacleOf(state: State, task: ReplaceTask): string | null {
+  const copy = task.snapshot?.copy;
+  if (copy === undefined || isFilled(state, task)) return null;
+  const subject = `the restore point's copy of ${task.claim.name}`;
+  if (isCopyLost(state, copy)) return `${subject} is no longer on node ${copy.node}`;
+  return isNodeReady(state, copy.node) ? null : `${subject} is on node ${copy.node}, which is not ready`;
 }
 
 /** Why there is no room for the new volume. The application runs on the old one meanwhile, so nothing waits for room. */

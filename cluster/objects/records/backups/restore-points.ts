@@ -1,5 +1,5 @@
 // The record of one namespace's restore points. It names their snapshots, which are stored in the backup schedule's
-// repository.
+// repository, or else stay on their nodes.
 
 import { objectKey } from '../../../ids.ts';
 import type { ObjectKey } from '../../../ids.ts';
@@ -66,11 +66,20 @@ export interface RestorePoint extends Aging {
   /** If a node is lost before its volume is taken, the point lacks that volume instead of failing. From level 10. */
   readonly mayOmit?: boolean;
   readonly repositoryId: string | null;
+  /** Set if there was no repository. Needs feature level 12. */
+  readonly onNodes?: OnNodes;
   readonly parts: readonly PointPart[];
   /** The volume claims that the restore point can't include. `isLost` marks one that `mayOmit` has dropped. */
   readonly lacking: readonly (UnsavedClaim & { readonly isLost?: boolean })[];
   /** Why the restore point failed, or else the warnings from its hooks. */
   readonly message: string;
+}
+
+interface OnNodes {
+  /** The holder of the project's lock at the time. While that command runs, the point's copies don't expire. */
+  readonly takenBy: string;
+  /** The name of an older point that a rollback needs, and that this one therefore doesn't replace. */
+  readonly keep?: string;
 }
 
 export interface PointPart {
@@ -126,9 +135,11 @@ export const timeOfPoint = ({ capturedAtMs, takenAtMs }: RestorePoint): string =
 /** How to reach data that is set aside. A copy comes first, because a restore in place may break the site again. */
 export function setAsideAdvice(namespace: string, point: RestorePoint): string {
   const restore = `shoal restore --namespace ${namespace} --before ${timeOfPoint(point)}`;
+  // A copy of a project gets its objects from a backup.
+  const copy = `To take single rows or files from it, restore a copy with \`${restore} --as NAME --key-file FILE\`. `;
   return (
     'That includes what the earlier release wrote during the deployment. ' +
-    `To take single rows or files from it, restore a copy with \`${restore} --as NAME --key-file FILE\`. ` +
+    (point.onNodes === undefined ? copy : '') +
     `\`${restore}\` replaces the present data with it, as the failed release left it. ` +
     `\`shoal compose -p ${namespace} dismiss\` gives it up.`
   );

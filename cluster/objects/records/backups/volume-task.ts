@@ -81,8 +81,10 @@ interface ClaimTask extends TaskBase {
 
 export interface BackupTask extends ClaimTask {
   readonly action: 'backup';
-  /** Null once it has ended. */
+  /** Null once it has ended, and with `keepsCopy`. */
   readonly repository: Repository | null;
+  /** Its restore point has no repository, so the snapshot stays on the node. Needs feature level 12. */
+  readonly keepsCopy?: true;
   /** How long the pods of a local claim may be paused. With 0, their files are read while they run. */
   readonly pauseMsMax: number;
   /** For the snapshot, besides the claim's name. */
@@ -302,12 +304,23 @@ export interface Snapshot {
   readonly layout?: FilesystemLayout;
   /** What e2fsck found wrong with that file system. */
   readonly damage?: string;
+  /** Set if it is in no repository. Needs feature level 12. */
+  readonly copy?: PointCopy;
 }
+
+/** Where a node keeps a restore point's snapshot. The handle also names the deleted volume that stands for it. */
+export interface PointCopy {
+  readonly node: string;
+  readonly handle: string;
+}
+
+export const copyHandleOf = ({ metadata }: BackupTask): string => `point-${metadata.uid}`;
 
 /** Restic can't record an empty directory. Restoring a snapshot with this id sets only the owner and the mode. */
 export const emptySnapshotId = '00000000';
 
 export interface Saved {
+  /** Empty if the snapshot stays on the node. */
   readonly repositoryId: string;
   /** Null if the claim was empty. */
   readonly snapshot: Snapshot | null;

@@ -32,7 +32,7 @@ export interface DeletedVolume extends KubeObject {
   /** Its claim was left out of backups, so it is the first to make room. */
   readonly isExpendable: boolean;
   readonly holders: readonly Holder[];
-  /** Set if it is the copy of a restore point, and not a deleted claim. While it is held, nothing erases it. */
+  /** Set if it is the copy of a restore point, and not a deleted claim. It is `releasing` until the point is stored. While it is held, nothing erases it. */
   readonly point?: { readonly name: string; readonly isHeld: boolean };
 }
 

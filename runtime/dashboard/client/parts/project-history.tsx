@@ -134,11 +134,7 @@ const markOf = ({ phase, message, isSetAside }: PointView): Marked & { cause: st
 export function ProjectPoints({ project, details: { points }, view }: Props): VNode {
   if (points === null) return <Forbidden>You need a role that can list the project’s claims.</Forbidden>;
   if (points.length === 0)
-    return (
-      <Empty title="No restore points">
-        With scheduled backups, a deployment that may migrate data takes one first.
-      </Empty>
-    );
+    return <Empty title="No restore points">A deployment that may migrate data takes one first.</Empty>;
   const isAnyStored = points.some(({ phase }) => phase === 'stored');
   return (
     <>

@@ -7,7 +7,7 @@ import { createVolumeTaskAgent } from '../../../../actors/agents/volume-tasks/ag
 import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import { createOp, deleteOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import { volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { storageNodes, volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { taskKey, volumeTasks } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { createWorld } from '../leader/leader-world.ts';
@@ -30,7 +30,7 @@ const mounted = (id) => ({ id, node, pods: ['web'], report: { state: 'mounted' }
 const container = (id) => ({ id, name: 'main', pod: { uid: 'web' }, state: 'running' });
 
 /** A node with the claim `data`, whose volume is `local` or `replicated`. Each uid is the object's name. */
-function createNode(kind) {
+function createNode(kind, room = { offeredBytes: () => 0 }) {
   const world = createWorld();
   const replies = [];
   /** The calls to the host that wait for an answer. */
@@ -58,12 +58,15 @@ function createNode(kind) {
       },
     },
   };
-  const agent = createVolumeTaskAgent({
-    ...world.services,
-    runtime: (_call, done) =>
-      world.services.clock.setTimeout(() => done({ ok: true, list: { containers: [...containers] } }), 1),
-    host: { ports, expect: (_port, _timeoutMs, done) => replies.push(done) - 1 },
-  });
+  const agent = createVolumeTaskAgent(
+    {
+      ...world.services,
+      runtime: (_call, done) =>
+        world.services.clock.setTimeout(() => done({ ok: true, list: { containers: [...containers] } }), 1),
+      host: { ports, expect: (_port, _timeoutMs, done) => replies.push(done) - 1 },
+    },
+    room,
+  );
 
   /** Creates the object, or replaces the given fields of it. */
   function put(resource, path, fields = {}) {
@@ -350,6 +353,25 @@ test('a backup fails once its node has no current copy, even if the first report
   peer.run(retryMs);
   assert.match(peer.task().message, "no longer has the claim's current data");
 });
+
+for (const [freeBytes, asked] of [
+  [900, [500]],
+  [400, []],
+])
+  test(`deleted data gives way before an image is allocated, if that can fit (${freeBytes} bytes free)`, () => {
+    const requests = [];
+    const peer = createNode('replicated', {
+      offeredBytes: () => 300,
+      makeRoom: (bytes, done) => requests.push({ bytes, done }),
+    });
+    peer.put(volumeRecords, 'pv', { sizeBytes: 500 });
+    peer.put(storageNodes, node, { freeBytes });
+    peer.begin(backup);
+    assert.equal([requests.map(({ bytes }) => bytes), peer.calls().length], [asked, 1 - asked.length]);
+    for (const { done } of requests) done();
+    peer.run(10);
+    assert.equal(peer.calls(), ['capture']);
+  });
 
 test('a backup waits ten minutes for its copy to become readable, and then fails', () => {
   const peer = createNode('replicated');

@@ -36,6 +36,7 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { noteOf } from '../../pod-creation.ts';
 import { keysOfAll, writeOne } from '../../steps.ts';
 import { boundVolume, withProtection } from '../binding.ts';
+import { affectedPointCopies, pointCopyChange } from './point-copies.ts';
 import { asksFor } from './release.ts';
 
 const hourMs = 3_600_000;
@@ -55,6 +56,8 @@ export function createDeletedVolumeController({ nowMs }: { nowMs(): number }): C
     }
     const step = advance(state, record, context);
     if (step !== null) return step;
+    // No change tells that the command which held a restore point was killed.
+    if (record.point?.isHeld === true) return { steps: [], requeueAfterMs: hourMs };
     if (record.phase !== 'kept' || isHeld(record)) return nothing;
     if (record.hours >= deletedVolumeLimits.hours) return change(record, { phase: 'erasing' });
     const leftMs = hourMs - timers.elapsedMs(key, `${record.serial} ${record.hours}`);
@@ -64,7 +67,7 @@ export function createDeletedVolumeController({ nowMs }: { nowMs(): number }): C
   return {
     name: 'deleted-volumes',
     component: 'persistentvolume-controller',
-    keysOf: affectedRecords,
+    keysOf: (state, each) => [...affectedRecords(state, each), ...affectedPointCopies(state, each)],
     allKeys: (state) => [...keysOfAll(state, deletedVolumes), countKey],
     startsIdle: (state) => state.objects.count(deletedVolumes) === 0,
     reconcile,
@@ -90,6 +93,9 @@ const change = (record: DeletedVolume, fields: Partial<DeletedVolume>): Reconcil
 
 /** The next step, other than the passing of time. Null if there is none. */
 function advance(state: State, record: DeletedVolume, context: ReconcileContext): Reconciliation | null {
+  const ofPoint = pointCopyChange(state, record, context.nowWallMs);
+  if (ofPoint !== null) return change(record, ofPoint);
+  if (record.point !== undefined && record.phase === 'releasing') return nothing;
   const present = get<PersistentVolume>(state, volumeKey(record.metadata.name));
   // An administrator has stopped the volume's deletion, or has made a new one for its data.
   if (present !== null) return isGoing(present, record) ? nothing : writeOne(deleteOp(deletedVolumes, record));

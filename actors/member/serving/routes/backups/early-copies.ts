@@ -28,7 +28,8 @@ export function planEarlyCopies(
   const wanted = [...new Set([...begun, ...claims])].slice(begun.length, pointLimits.claimsMax);
   const repository = pointRepository(state);
   return wanted.flatMap((name) => {
-    const task = newTask(state, { action: 'backup', claim: `${namespace}/${name}`, repository, pauseMsMax }, birth());
+    const request = { action: 'backup', claim: `${namespace}/${name}`, repository, pauseMsMax };
+    const task = newTask(state, request, birth(), { keepsCopy: repository === null });
     if (isProblem(task) || task.action !== 'backup' || task.precopy === undefined) return [];
     const early: BackupTask = { ...task, phase: 'preparing', point: { holdsUpload: true, isEarly: true } };
     return createOp(volumeTasks, early);

@@ -7,7 +7,7 @@ import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
 import { isReplicatedVolume } from '../../../../../cluster/objects/kinds/replicated-class.ts';
-import { claimKey, claimNamesOf, localVolumeOf } from '../../../../../cluster/objects/kinds/storage.ts';
+import { claimKey, localVolumeOf } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { createOp, keyOf, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
@@ -22,11 +22,14 @@ import {
 import type { PointRecord, RestorePoint } from '../../../../../cluster/objects/records/backups/restore-points.ts';
 import { volumeTasks } from '../../../../../cluster/objects/records/backups/volume-task.ts';
 import type { BackupTask } from '../../../../../cluster/objects/records/backups/volume-task.ts';
-import { flag, having, listOf, matching, oneOf, optional, text } from '../../../../../cluster/objects/values/shape.ts';
+import { flag, having, listOf, matching, oneOf, optional } from '../../../../../cluster/objects/values/shape.ts';
 import type { UserInfo } from '../../../../../cluster/protocol/request.ts';
 import type { PointRequest } from '../../../../../cluster/protocol/restore-points.ts';
 import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
+import { neededLevel } from '../../../../../cluster/features.ts';
+import { supports } from '../../../../../cluster/state/level.ts';
+import { lockHolderOf } from '../../../../../cluster/state/backups/point-copies.ts';
 import { fateOf } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { instantOf, tasksBefore } from '../../../../../cluster/state/backups/snapshot-order.ts';
 import { namespaceUidOf } from '../../../../../cluster/state/projects/project-runs.ts';
@@ -34,7 +37,7 @@ import { get } from '../../../../../cluster/state/query.ts';
 import { endPoint, pointRecordOf, pointRepository } from '../../../../../cluster/state/backups/restore-points.ts';
 import { identityOf } from '../../../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
-import { boundVolumeOf, podsUsing } from '../../../../../cluster/state/backups/volume-tasks.ts';
+import { boundVolumeOf } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { earlyCopyFor, planEarlyCopies, takingOver } from './early-copies.ts';
 import { withQuiescing } from '../volumes/task-requests.ts';
 import type { TaskPlan } from '../volumes/task-requests.ts';
@@ -57,7 +60,8 @@ export function takePoint(
   if (record.points.some(({ name }) => name === request.name)) return [];
 
   const atMs = backupsOf(state)?.completeAtMs ?? null;
-  const count = record.sinceBackup.atMs === atMs ? record.sinceBackup.count + 1 : 1;
+  const earlier = record.sinceBackup.atMs === atMs ? record.sinceBackup.count : 0;
+  const count = pointRepository(state) === null ? earlier : earlier + 1;
   const counted = { ...record, sinceBackup: { atMs, count } };
   const obstacle = pointObstacle(state, namespace) ?? exceededLimit(state, counted, request, user);
   if (obstacle !== null) return problem(409, 'Conflict', obstacle);
@@ -77,7 +81,9 @@ export function preparePoint(
 ): readonly Op[] | Problem {
   if (!areClaimNames(claims)) return badRequest('"claims" must list the names of claims');
   const saved = claims.filter((claim) => whyUnsaved(state, namespace, claim) === '');
-  return planEarlyCopies(state, namespace, saved, backupsOf(state)?.schedule?.pauseMsMax ?? 0, birth);
+  return pointObstacle(state, namespace) === null
+    ? planEarlyCopies(state, namespace, saved, pauseLimit(state), birth)
+    : [];
 }
 
 /**
@@ -94,10 +100,8 @@ export function abandonPoint(state: State, namespace: string, name: string, nowW
 export function pointObstacle(state: State, namespace: string): string | null {
   // Their copies, and the volumes that a restore replaces, would take disk space beyond the preview's quota.
   if (isDisposable(state, namespace)) return 'a preview has no restore points';
-  if (pointRepository(state) !== null) return null;
-  if (backupsOf(state)?.paused)
-    return 'the backup schedule is paused; continue it with `shoal backup schedule --resume`';
-  return 'no backup schedule has a repository; set one with `shoal backup schedule --repository URL --key-file FILE`';
+  if (pointRepository(state) !== null || supports(state, 'deleted-volumes')) return null;
+  return `no backup schedule has a repository, and a point without one needs ${neededLevel('deleted-volumes')}`;
 }
 
 const areClaimNames = (value: unknown): value is readonly string[] => listOf(matching(/^[a-z\d.-]{1,253}$/))(value);
@@ -108,7 +112,7 @@ const isPointRequest = (value: unknown): value is PointRequest =>
     reason: oneOf('deployment', 'rollback'),
     claims: areClaimNames,
     isRequired: optional(flag),
-    keep: optional(text),
+    keep: optional(matching(/^[\w-]{1,40}$/)),
   })(value);
 
 const backupsOf = (state: State): BackupRecord | null => get<BackupRecord>(state, backupRecordKey(null));
@@ -127,7 +131,7 @@ function exceededLimit(state: State, record: PointRecord, { claims }: PointReque
   if (record.points.filter(isPending).length >= uploadsMax)
     return `${uploadsMax} earlier points are still being stored`;
   if (state.objects.count(volumeTasks) >= volumeTaskLimits.tasksMax / 2) return 'too many volume tasks are under way';
-  if (record.sinceBackup.count > betweenBackupsMax && !isAdministrator(user))
+  if (pointRepository(state) !== null && record.sinceBackup.count > betweenBackupsMax && !isAdministrator(user))
     return `the project has taken ${betweenBackupsMax} points since the last complete backup; wait for the next`;
   return null;
 }
@@ -151,16 +155,18 @@ function planPoint(
   birth: () => Birth,
 ): { point: RestorePoint; ops: readonly Op[] } | Problem {
   const { uid, nowWallMs } = birth();
+  const { keep } = request;
   const repository = pointRepository(state);
   const tags = [pointTag(uid), pointOwnerTag(identityOf(state).id)];
   const fates = [...new Set(request.claims)].map((claim) => ({ claim, reason: whyUnsaved(state, namespace, claim) }));
   const tasks: BackupTask[] = [];
+  const pauseMsMax = pauseLimit(state);
   for (const { claim } of fates.filter(({ reason }) => reason === '')) {
-    const pauseMsMax = pauseFor(state, namespace, claim, request);
     const task = newTask(
       state,
       { action: 'backup', claim: `${namespace}/${claim}`, repository, pauseMsMax, tags },
       birth(),
+      { keepsCopy: repository === null },
     );
     if (isProblem(task)) return problem(409, 'Conflict', `volume ${claim}: ${task.problem.message}`);
     // Don't delay the upload of a local claim whose pods can't be paused, because that upload is what captures its
@@ -171,7 +177,7 @@ function planPoint(
     tasks.push(early ? takingOver(backup, early) : backup);
   }
   const isJoint = mayTakeJointly(tasks);
-  const plans = isJoint ? planJointly(state, tasks, request, birth) : planInTurn(state, tasks, birth);
+  const plans = isJoint ? planJointly(state, tasks, birth) : planInTurn(state, tasks, birth);
   if (isProblem(plans)) return plans;
   const ops = plans.flatMap((plan) => {
     const early = get<BackupTask>(state, keyOf(volumeTasks, plan.task));
@@ -184,6 +190,9 @@ function planPoint(
     phase: 'taking',
     takenAtMs: nowWallMs,
     repositoryId: repository?.id ?? null,
+    ...(repository === null && {
+      onNodes: { takenBy: lockHolderOf(state, namespace), ...(keep !== undefined && { keep }) },
+    }),
     parts: tasks.map(({ claim, metadata }) => ({ claim: claim.name, task: metadata.name })),
     lacking: fates.filter(({ reason }) => reason !== ''),
     message: '',
@@ -192,12 +201,7 @@ function planPoint(
   return { point, ops };
 }
 
-function planJointly(
-  state: State,
-  tasks: readonly BackupTask[],
-  request: PointRequest,
-  birth: () => Birth,
-): readonly TaskPlan[] | Problem {
+function planJointly(state: State, tasks: readonly BackupTask[], birth: () => Birth): readonly TaskPlan[] | Problem {
   const joining = tasks.filter(canJoin);
   const { turns, cause } = replicaTurns(state, joining);
   const inTurn = cause !== null && { inTurn: { sinceMs: birth().nowWallMs, cause } };
@@ -206,7 +210,7 @@ function planJointly(
     // A turn that fails must not let the next begin while an earlier one is paused, so each waits for all before it.
     const earlier = plans.map(({ task }) => instantOf(task as BackupTask));
     const marked = turn.map((task) => ({ ...task, ...inTurn }));
-    const planned = planTurn(state, marked, wholePause(state, request), earlier, birth);
+    const planned = planTurn(state, marked, pauseLimit(state), earlier, birth);
     if (isProblem(planned)) return planned;
     plans.push(...planned);
   }
@@ -258,20 +262,8 @@ function whyUnsaved(state: State, namespace: string, name: string): string {
   return isForeign ? 'it is neither local nor replicated' : fateOf(state, claim).reason;
 }
 
-function wholePause(state: State, { isRequired }: PointRequest): number {
+/** A point may pause a pod as long as a backup may. One that stays on the nodes has no other way to get its instant. */
+function pauseLimit(state: State): number {
   const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;
-  return isRequired === true ? scheduledMs : Math.min(scheduledMs, pointLimits.pauseMsMax);
-}
-
-/**
- * How long this claim's snapshot may pause a pod if the claims are taken in turn. A pod is then paused once per local
- * claim, so the pause limit is divided among its claims.
- */
-function pauseFor(state: State, namespace: string, name: string, { isRequired }: PointRequest): number {
-  const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;
-  if (isRequired === true) return scheduledMs;
-  const pauses = podsUsing(state, { namespace, name, uid: '' }).map(
-    (pod) => claimNamesOf(pod).filter((claim) => isLocal(state, namespace, claim)).length,
-  );
-  return Math.min(scheduledMs, Math.floor(pointLimits.pauseMsMax / Math.max(1, ...pauses)));
+  return scheduledMs === 0 && pointRepository(state) === null ? volumeTaskLimits.pauseMsDefault : scheduledMs;
 }

@@ -47,7 +47,7 @@ export function restorePoint(
   const stranger = only?.find((claim) => !point.claims.some((each) => each === claim));
   if (stranger !== undefined)
     return problem(404, 'NotFound', `restore point ${name} has no volume ${JSON.stringify(stranger)}`);
-  const repository = pointRepository(state);
+  const repository = point.onNodes ? null : pointRepository(state);
   const restores = point.parts.flatMap(({ claim, snapshot = null }) => {
     const found = get<PersistentVolumeClaim>(state, claimKey(namespace, claim));
     if (found === null || only?.includes(claim) === false) return [];

@@ -9,7 +9,12 @@ import { pointsPath } from '../../../../../cluster/protocol/restore-points.ts';
 import type { PointList } from '../../../../../cluster/protocol/restore-points.ts';
 import { isProblem, problemResponse } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
-import { pointRecordOf, pointSummaries, volumesSetAside } from '../../../../../cluster/state/backups/restore-points.ts';
+import {
+  pointRecordOf,
+  pointRepository,
+  pointSummaries,
+  volumesSetAside,
+} from '../../../../../cluster/state/backups/restore-points.ts';
 import { runningBackups } from '../../../../../cluster/state/backups/snapshot-order.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { may, usersWho, whoMayList } from '../callers.ts';
@@ -131,6 +136,7 @@ function listPoints(state: State, namespace: string): PointList {
   return {
     points: pointSummaries(state, namespace),
     obstacle: pointObstacle(state, namespace),
+    ...(pointRepository(state) === null && { staysOnNodes: true }),
     ...(isDisposable(state, namespace) && { isDisposable: true }),
     restore: latestRestore(state, namespace),
     setAside: record?.setAside ?? null,

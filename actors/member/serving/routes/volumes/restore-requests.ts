@@ -53,7 +53,7 @@ const conflict = (message: string): Problem => problem(409, 'Conflict', message)
 
 export function planRestore(state: State, body: unknown, birth: () => Birth, group?: RestoreGroup): TaskPlan | Problem {
   const repository = parseRepository(at(body, 'repository'));
-  if (repository === null || !isRestoreRequest(body))
+  if (!isRestoreRequest(body) || (repository === null && !needsNoRepository(body)))
     return badRequest('a restore needs a "claim", a "repository", a "snapshot" and a "template"');
   const [namespace = '', name = ''] = body.claim.split('/');
   const claim = get<PersistentVolumeClaim>(state, claimKey(namespace, name));
@@ -69,6 +69,10 @@ export function planRestore(state: State, body: unknown, birth: () => Birth, gro
   const task = newRestoreTask(created, { ...source, ...(body.volume && { volume: body.volume }) }, birth());
   return { task, with: [createOp(storage.claims, created)] };
 }
+
+/** The part of a restore point that stays on the nodes. Only a restore in place is filled on its copy's node. */
+const needsNoRepository = ({ inPlace, snapshot }: RestoreRequest): boolean =>
+  inPlace && (snapshot === null || snapshot.copy !== undefined);
 
 function obstacleOf(state: State, claim: PersistentVolumeClaim): Problem | null {
   const { namespace = '', name, uid } = claim.metadata;
@@ -90,7 +94,7 @@ function obstacleOf(state: State, claim: PersistentVolumeClaim): Problem | null 
 function planReplace(
   state: State,
   claim: PersistentVolumeClaim,
-  request: RestoreRequest,
+  request: Omit<RestoreRequest, 'repository'> & RestoreSource,
   birth: () => Birth,
   group: RestoreGroup | undefined,
 ): TaskPlan | Problem {
@@ -114,7 +118,8 @@ function planReplace(
   };
   // The pods are known to fit on the node of their local volume.
   const home = volume === null ? annotations?.[selectedNodeAnnotation] : localVolumeOf(volume)?.node;
-  const node = home && unreadyNode(state, home) ? substituteAmong(serversIn(state)) : home;
+  const readyHome = home && unreadyNode(state, home) ? substituteAmong(serversIn(state)) : home;
+  const node = request.snapshot?.copy?.node ?? readyHome;
   const target = newClaim(
     state,
     {

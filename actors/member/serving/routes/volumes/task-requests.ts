@@ -95,6 +95,7 @@ export const isRestoreRequest = (value: unknown): value is RestoreRequest =>
         diskBytes: optional(count),
         root: having({ uid: count, gid: count, mode: count }),
         layout: optional(having({ inodes: count, journalMiB: optional(count) })),
+        copy: optional(having({ node: text, handle: matching(/^point-[0-9a-f-]+$/) })),
       }),
     ),
     template: having({ className: text, size: text, accessModes: listOf(text), labels: textMap, annotations: textMap }),

@@ -58,8 +58,13 @@ interface Subject {
 
 const conflict = (message: string): Problem => problem(409, 'Conflict', message);
 
-/** `request` should be a `TaskRequest`. */
-export function newTask(state: State, request: unknown, birth: Birth): VolumeTask | Problem {
+/** `request` should be a `TaskRequest`. With `keepsCopy`, a backup needs no repository. */
+export function newTask(
+  state: State,
+  request: unknown,
+  birth: Birth,
+  { keepsCopy = false } = {},
+): VolumeTask | Problem {
   const action = textAt(request, 'action'),
     text = textAt(request, 'claim'),
     [namespace = '', name = ''] = text.split('/');
@@ -72,7 +77,9 @@ export function newTask(state: State, request: unknown, birth: Birth): VolumeTas
   if (unfinishedTask(state, 'restore', claim.metadata.uid) !== null)
     return conflict(`claim ${text} is still being restored`);
   const subject = { claim, volume, reference: { namespace, name, uid: claim.metadata.uid } };
-  return action === 'backup' ? newBackup(state, subject, request, birth) : newMove(state, subject, request, birth);
+  return action === 'backup'
+    ? newBackup(state, subject, request, birth, keepsCopy)
+    : newMove(state, subject, request, birth);
 }
 
 /**
@@ -109,11 +116,12 @@ function newBackup(
   { claim, volume, reference }: Subject,
   request: unknown,
   birth: Birth,
+  keepsCopy: boolean,
 ): BackupTask | Problem {
   const repository = parseRepository(at(request, 'repository')),
     pauseMsMax = at(request, 'pauseMsMax'),
     tags = at(request, 'tags');
-  if (repository === null || typeof pauseMsMax !== 'number' || !(pauseMsMax >= 0) || !areTags(tags)) {
+  if ((repository === null && !keepsCopy) || typeof pauseMsMax !== 'number' || !(pauseMsMax >= 0) || !areTags(tags)) {
     return badRequest('a backup needs a "repository" with a location and a password, and "pauseMsMax"');
   }
   const task: BackupTask = {
@@ -121,6 +129,7 @@ function newBackup(
     action: 'backup',
     claim: reference,
     repository,
+    ...(keepsCopy && { keepsCopy }),
     pauseMsMax,
     ...(Array.isArray(tags) && { tags: tags as string[] }),
   };
