@@ -71,7 +71,9 @@ export function createDeletionWeek(week) {
     } else await charts.install(step);
     const mount = await awaitPod(claim, 'deleted/refused-claim');
     const volume = volumeAt(mount);
-    const isStored = await new Promise((resolve) => rows.append(mount, {}, resolve));
+    const isStored = await new Promise((resolve) =>
+      rows.append(mount, {}, (ok) => cluster.loop.after(0, () => resolve(ok))),
+    );
     const row = isStored ? rows.all.at(-1) : undefined;
     if (storage === 'local') await disks.write(mount.node, `/volumes/${volume}`, mebibytes);
     live.set(claim, { claim, volume, kind, row, file, bytes: disks.bytesOf(volume) });
