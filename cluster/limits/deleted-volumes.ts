@@ -27,4 +27,6 @@ export const deletedVolumeLimits = {
   idleIntervalMs: 30_000,
   /** The wait after a failure to measure, erase or report. Data that can't be erased doesn't count as free meanwhile. */
   retryMs: 10_000,
+  /** The wait before the next look for data that is missing doubles up to this. */
+  lookAgainMsMax: 600_000,
 } as const;

@@ -189,6 +189,16 @@ export const mutants = {
     week: "a deployer who lacks production's file changes nothing",
     swaps: [swap('runtime/admin/deploy/sources/left-out.ts', 'lacking.length === 0', 'true')],
   },
+  'deleted-data-never-gives-way': {
+    check: 'deleted/full-disk',
+    week: 'deleted data gives way to a writer, and no more of it than is needed',
+    swaps: [swap('actors/agents/deleted-volumes/agent.ts', 'victimFor(unit)', 'undefined', 'unit && ')],
+  },
+  'deleted-data-goes-at-once': {
+    check: 'deleted/erased',
+    week: 'deleted data gives way to a writer, and no more of it than is needed',
+    swaps: [swap('actors/leader/controllers/volume/deleted/release.ts', 'keeping.isDisposable !== true', 'false')],
+  },
 };
 
 /** Call it before the sources are loaded. Returns a function that switches on the named mutants, and no others. */

@@ -194,4 +194,15 @@ export const namedWeeks = {
   ),
   'undeleted data is not served without its password': inTeam({ line: takeDown }, { undeletes: true }, pushBy('ci')),
   "a deployer who lacks production's file changes nothing": inTeam(pushBy('newcomer')),
+  'deleted data gives way to a writer, and no more of it than is needed': {
+    ...week(
+      plain,
+      { install: 'blog/data', storage: 'local', mebibytes: 2048, kind: 'plain' },
+      { install: 'wiki/data', storage: 'replicated', mebibytes: 512, kind: 'plain' },
+      { remove: 'blog/data', way: 'uninstall' },
+      { remove: 'wiki/data', way: 'namespace' },
+      { fill: 3840 },
+    ),
+    diskGiB: 6,
+  },
 };

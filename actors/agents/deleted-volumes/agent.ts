@@ -170,9 +170,10 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
     },
     offeredBytes: () => offered().bytes,
     makeRoom(bytes, done) {
+      // What can't fit anyway must not cost the deleted data.
+      if (reading === null || bytes > reading.room.free.bytes + offered().bytes) return done();
       requests.push({ bytes, done });
-      if (isStarted) wake();
-      else grantRequests();
+      wake();
     },
     stop() {
       isStarted = false;

@@ -6,6 +6,7 @@ import { updateOp } from '../../../cluster/objects/objects.ts';
 import { deletedVolumes, holderOn, isHeld } from '../../../cluster/objects/records/volumes/deleted-volume.ts';
 import type { DeletedVolume, Holder } from '../../../cluster/objects/records/volumes/deleted-volume.ts';
 import type { Amounts } from '../../../cluster/ports/disk-space.ts';
+import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { eraseData, hasData, isTakenOver, measureData } from './data.ts';
 import { noAmounts } from './shortage.ts';
@@ -36,6 +37,7 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
   /** The data was found while the record was held, as it has been ever since. */
   let isConfirmed = false;
   let erasures = 0;
+  let misses = 0;
   let isConfirming = false;
   let isReporting = false;
   const notBeforeMs = { measure: -Infinity, confirm: -Infinity, erase: -Infinity, report: -Infinity };
@@ -76,7 +78,9 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
     },
     measure(done) {
       measureData(services, holding.record, holder(), (report) => {
-        if (report === null || report === 'missing') putOff('measure');
+        misses = report === null || report === 'missing' ? misses + 1 : 0;
+        const { retryMs, lookAgainMsMax } = deletedVolumeLimits;
+        if (misses > 0) notBeforeMs.measure = services.nowMs() + backoffMs(misses, retryMs, lookAgainMsMax);
         if (isAtRest()) found = report ?? found;
         done();
       });

@@ -189,9 +189,10 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   const losses = isProtected ? lossesOfDown(services, installed, fates) : [];
   await confirmLosses({ project: project.name, losses }, flags);
 
-  // `--confirm` has skipped the list of losses, but this one can't be undone.
+  // `--confirm` has skipped the list of losses, but these can't be undone.
   for (const [name, fate] of fates)
-    if (fate.is === 'no-room') computer().console.error(`Deleting the volume ${name}: ${fateText(fate, 0)}.`);
+    if (isProtected && !canUndelete(fate) && fate.is !== 'empty')
+      computer().console.error(`Deleting the volume ${name}: ${fateText(fate, 0)}.`);
 
   const schedules = (await listSchedules(project)).filter((each) => isRemoved(serviceOf(each) ?? ''));
   await halt(project, services, flags, schedules, () => undefined);

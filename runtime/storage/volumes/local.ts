@@ -58,10 +58,11 @@ export async function findDeletedVolume(storage: NodeStorage, handle: string): P
 export async function measureDeletedVolume(storage: NodeStorage, handle: string): Promise<VolumeResult> {
   if ((await findDeletedVolume(storage, handle)).isMissing) return { isMissing: true };
   const path = await locate(storage, handle);
-  // A tree that takes too long to walk is still there. It only doesn't count as free.
-  const amount = async (unit: SpaceUnit): Promise<number> =>
-    (await whileBusy(diskUsage(path, unit, volumeLimits.measureTimeoutMs / 2))) ?? 0;
-  return { amounts: { bytes: await amount('bytes'), inodes: await amount('inodes') } };
+  const usage = (unit: SpaceUnit): Promise<number | null> => diskUsage(path, unit, volumeLimits.measureTimeoutMs);
+  const [bytes, inodes] = await whileBusy(Promise.all([usage('bytes'), usage('inodes')]));
+  // The next try finds much of the tree in the cache.
+  if (bytes === null || inodes === null) throw new Error(`can't measure ${path} in time`);
+  return { amounts: { bytes, inodes } };
 }
 
 const trashOf = (path: string): string => `${path}~erased`;

@@ -26,6 +26,7 @@ import {
 import type { DeletedVolume, Holder } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
 import { volumeRecords } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { withRetiredCopies } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
+import { namespaceNamed } from '../../../../../cluster/state/projects/previews.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { deletedVolumeNamed } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
@@ -34,7 +35,7 @@ import { createStepTimers } from '../../../../../cluster/stopwatches.ts';
 import { nothing } from '../../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
-import { keysOfAll, writeOne } from '../../steps.ts';
+import { keysOfAll, warningOf, writeOne } from '../../steps.ts';
 import { boundVolume, withProtection } from '../binding.ts';
 import { affectedPointCopies, pointCopyChange } from './point-copies.ts';
 import { asksFor } from './release.ts';
@@ -48,7 +49,7 @@ export function createDeletedVolumeController({ nowMs }: { nowMs(): number }): C
   const timers = createStepTimers(nowMs);
 
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
-    if (key === countKey) return writeOne(surplusOp(state));
+    if (key === countKey) return dropSurplus(state);
     const record = get<DeletedVolume>(state, key as ObjectKey);
     if (record === null) {
       timers.forget(key);
@@ -165,10 +166,15 @@ function reviewReturn(state: State, record: DeletedVolume, context: ReconcileCon
 }
 
 /** Gives up one volume if a namespace or the cluster keeps too many. */
-function surplusOp(state: State): Op | null {
+function dropSurplus(state: State): Reconciliation {
   const all = list<DeletedVolume>(state, deletedVolumes).filter((each) => each.phase === 'kept' && !isHeld(each));
   const byNamespace = [...Map.groupBy(all, ({ claim }) => claim.namespace).values()];
   const crowded = byNamespace.find(({ length }) => length > deletedVolumeLimits.perNamespaceMax);
   const surplus = firstToErase(crowded ?? (all.length > deletedVolumeLimits.perClusterMax ? all : []), () => 1);
-  return surplus === undefined ? null : updateOp(deletedVolumes, surplus, { ...surplus, phase: 'erasing' });
+  if (surplus === undefined) return nothing;
+  const { namespace, name } = surplus.claim;
+  const subject = namespaceNamed(state, namespace) ?? namespaceNamed(state, 'default');
+  const message = `Too many deleted volumes are kept, so the data of claim ${namespace}/${name}, which was deleted at ${surplus.at}, is erased.`;
+  const notes = subject === null ? [] : [warningOf(subject, 'DeletedDataErased', message)];
+  return writeOne(updateOp(deletedVolumes, surplus, { ...surplus, phase: 'erasing' }), ...notes);
 }

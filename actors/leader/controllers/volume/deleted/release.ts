@@ -4,7 +4,6 @@
 import type { Op } from '../../../../../cluster/objects/commands.ts';
 import { withAt, withoutAt } from '../../../../../cluster/objects/fields.ts';
 import { isDeleting } from '../../../../../cluster/objects/finalizers.ts';
-import { shoalKey } from '../../../../../cluster/objects/keys.ts';
 import {
   keepingOf,
   keptAtAnnotation,
@@ -18,7 +17,8 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../clu
 import { createOp, updateOp } from '../../../../../cluster/objects/objects.ts';
 import { isOfProject } from '../../../../../cluster/objects/records/projects/project-runs.ts';
 import { deletedVolumes, newDeletedVolume } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
-import { rfc3339 } from '../../../../../cluster/objects/values/time.ts';
+import { parseTime, rfc3339 } from '../../../../../cluster/objects/values/time.ts';
+import { backupAnnotation } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { supports } from '../../../../../cluster/state/level.ts';
 import { isDisposable, namespaceNamed } from '../../../../../cluster/state/projects/previews.ts';
 import { namespaceUidOf } from '../../../../../cluster/state/projects/project-runs.ts';
@@ -34,7 +34,6 @@ import type { ReconcileContext } from '../../controller.ts';
 import { withPhase } from '../binding.ts';
 
 const policyPath = 'spec.persistentVolumeReclaimPolicy';
-const backupAnnotation = shoalKey('backup');
 
 /** The write by which a volume remembers its claim, which is being deleted. Null if it needs none. */
 export function rememberClaimOp(state: State, claim: PersistentVolumeClaim): Op | null {
@@ -46,11 +45,13 @@ export function rememberClaimOp(state: State, claim: PersistentVolumeClaim): Op 
   const isWorthKeeping =
     ['kept', 'kept-for-a-day', 'no-room'].includes(fate) || (fate === 'retained' && isOfProject(claim));
   if (!isWorthKeeping && !(fate === 'disposable' && hasRecords)) return null;
+  const statedMs = parseTime(annotations?.[keptAtAnnotation]);
   const remembering = withKeeping(volume, {
     namespaceUid: namespaceUidOf(state, namespace) ?? '',
     policy: volume.spec.persistentVolumeReclaimPolicy ?? 'Retain',
     hours: 0,
-    at: annotations?.[keptAtAnnotation] ?? deletionTimestamp,
+    // Anybody may write the annotation, and administrators read the time.
+    at: statedMs === null ? deletionTimestamp : rfc3339(statedMs),
     ...(isWorthKeeping ? { metadata: lastingMetadataOf(claim) } : { isDisposable: true }),
   });
   // A node of release 0.11.0 spares only a retained volume, and that release's leader understands the note.

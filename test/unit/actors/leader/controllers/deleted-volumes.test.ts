@@ -91,6 +91,7 @@ test("one volume too many replaces a namespace's expendable one, and then its ol
     names.filter((name) => phaseOf(cluster, name) === 'erasing'),
     [names[0], names[5]],
   );
+  assert.match(cluster.events('DeletedDataErased')[0], 'Too many deleted volumes are kept');
 });
 
 test('room is taken from expendable data first, and then from the oldest of the namespace that holds most', () => {
