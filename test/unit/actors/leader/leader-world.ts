@@ -74,7 +74,7 @@ export function createWorld(state: State = createState()): World {
   let uids = state.revision - [
     ...defaultClusterRoles, ...defaultClusterRoleBindings, ...defaultRoles, ...defaultRoleBindings,
     ...defaultSchemas, ...defaultLevels, ...systemPriorityClasses, ...localServices(state), 'the default StorageClass',
-    'the default ServiceCIDR',
+    'the replicated StorageClass', 'the default ServiceCIDR',
   ].length;
   let routes: readonly Route[] | null = null, leader: LeaderActors | null = null, written: Change[] = [];
   const random = createRandom(1);
