@@ -43,7 +43,7 @@ export async function writeDebianPackage({ tree, arch, version, root, file }: De
   writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...members.flat()]));
 }
 
-const maintainerScript = (name: string): string =>
+export const maintainerScript = (name: string): string =>
   readFileSync(join(import.meta.dirname, 'debian-scripts', name), 'utf8')
     .replace('@ASSUMED_LEVEL@', String(assumedLevel))
     .replace('@REFUSAL@', () => oldClusterRefusal('$level'));
