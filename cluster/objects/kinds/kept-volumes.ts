@@ -58,8 +58,8 @@ export type Fate =
 export interface Keeping {
   /** A later namespace of the same name may be someone else's. */
   readonly namespaceUid: string;
-  /** The reclaim policy that it gets back. */
-  readonly policy: string;
+  /** The reclaim policy that it gets back. Unset from feature level 12, where its own policy is left alone and decides. */
+  readonly policy?: string;
   /** How long leaders of release 0.11.0 have kept it. */
   readonly hours: number;
   /** When its claim was deleted. Release 0.10.0 recorded neither this nor the next field. */
@@ -69,7 +69,7 @@ export interface Keeping {
   readonly isDisposable?: true;
 }
 
-const isKeeping = having({ namespaceUid: text, policy: text, hours: count, at: optional(text) });
+const isKeeping = having({ namespaceUid: text, policy: optional(text), hours: count, at: optional(text) });
 
 export function keepingOf({ metadata }: PersistentVolume): Keeping | null {
   try {

@@ -54,7 +54,7 @@ export function fateOf(state: State, claim: PersistentVolumeClaim, volume: Persi
   const { namespace = '', labels, annotations } = claim.metadata;
   if ((keepingOf(volume)?.policy ?? volume.spec.persistentVolumeReclaimPolicy) !== 'Delete') return { is: 'retained' };
   if (!isBuiltIn(volume)) return { is: 'foreign' };
-  if (controllerOf(claim)?.kind === 'Pod' || labels?.[taskLabel] !== undefined || isDisposable(state, namespace))
+  if (isEphemeral(claim) || labels?.[taskLabel] !== undefined || isDisposable(state, namespace))
     return { is: 'disposable' };
   if (!supports(state, 'deleted-volumes')) {
     const isKept = isOfProject(claim) || annotations?.[keepVolumeAnnotation] === 'true';
@@ -66,6 +66,12 @@ export function fateOf(state: State, claim: PersistentVolumeClaim, volume: Persi
     get(state, objectKey(resources.nodes, '', node))?.metadata.annotations?.[shortOfRoomAnnotation] === 'true';
   if (nodes.length > 0 && nodes.every(isShort)) return { is: 'no-room', nodes };
   return { is: 'kept' };
+}
+
+/** A pod also owns the claim `TEMPLATE-POD` that goes when its StatefulSet is scaled down. An ephemeral one is `POD-VOLUME`. */
+function isEphemeral(claim: PersistentVolumeClaim): boolean {
+  const owner = controllerOf(claim);
+  return owner?.kind === 'Pod' && claim.metadata.name.startsWith(`${owner.name}-`);
 }
 
 /** Whether no pod has ever had the volume. */

@@ -19,7 +19,7 @@ import type {
   VolumeSummary,
 } from '../../../cluster/state/volumes/volume-listing.ts';
 import { computer } from '../../client/computer.ts';
-import { openClient } from '../../client/requests.ts';
+import { openClient, patient } from '../../client/requests.ts';
 import type { ClientFlags, RawClient } from '../../client/requests.ts';
 import { listVolumes, watchVolumes } from '../../client/volume-tasks.ts';
 import { WrongCall } from '../terminal/arguments.ts';
@@ -179,7 +179,8 @@ async function missingObjects(
 }
 
 export async function prune(names: readonly string[], flags: PruneFlags): Promise<void> {
-  const client = openClient(flags);
+  // The volume of a claim that has just been deleted may still be mounted.
+  const client = patient(openClient(flags));
   const post = (request: PruneRequest): Promise<PruneAnswer> =>
     client.json('POST', `${volumesPath}/prune`, { ...request, force: flags.force === true });
   const { files, deleted = [] } = await post({ names, dryRun: true });

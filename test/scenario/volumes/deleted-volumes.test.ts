@@ -131,6 +131,54 @@ test("an ephemeral claim's data goes at once", () => {
   assert.not([...scene.world.machine(1).storage.files.keys()].some((path) => path.startsWith('/volumes/')));
 });
 
+test('a volume stays if it gets the policy Retain while its claim is being deleted', () => {
+  const scene = withSmallDisks(cluster({ peers: 1 }));
+  const data = localClaim(scene, 'default/data', 1);
+  accepted(scene.call(1, 'DELETE', `${claims}/data`), 200);
+  scene.pass(1_000);
+  const retain = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+  accepted(scene.call(1, 'PATCH', `/api/v1/persistentvolumes/${data.volume}`, retain), 200);
+  accepted(scene.call(1, 'DELETE', `${namespaces}/default/pods/data`), 200);
+  scene.pass(10_000);
+  assert.is(get(scene.state(), `core/persistentvolumes//${data.volume}`)?.status.phase, 'Released');
+});
+
+test("the data of a StatefulSet's claim is kept if scaling down deletes it", () => {
+  const scene = withSmallDisks(cluster({ peers: 1 }));
+  const spec = {
+    ...workload(1, []),
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec('local') }],
+    persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' },
+  };
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
+  scene.until('the pod', () => scene.pods().some(isReady), 30_000);
+  accepted(scene.call(1, 'PATCH', `${sets}/db`, { spec: { replicas: 0 } }), 200);
+  scene.pass(15_000);
+  assert.equal(list(scene.state(), 'core/persistentvolumeclaims'), []);
+  assert.equal(scene.deletedNames(), ['data-db-0']);
+});
+
+test('a name that several deleted volumes had erases none of them', async () => {
+  const scene = withSmallDisks(cluster({ peers: 1 }));
+  const [real, empty] = [1, 2].map(() => {
+    const data = localClaim(scene, 'default/data', 1);
+    data.remove();
+    return data;
+  });
+  scene.awaitDeleted(2);
+  assertEnded(await scene.shoal('volume prune default/data --yes'), 1, 'several times', real.volume, empty.volume);
+  assertEnded(await scene.shoal(`volume prune ${empty.volume} --yes`), 0);
+  assert.equal([real.hasData(), empty.hasData()], [true, false]);
+});
+
+test('a replicated claim can be erased the moment that it has gone', async () => {
+  const scene = withSmallDisks(database());
+  for (const path of [`${sets}/db`, `${claims}/data-db-0`]) accepted(scene.call(1, 'DELETE', path), 200);
+  scene.until('no claim', () => list(scene.state(), 'core/persistentvolumeclaims').length === 0, 60_000);
+  assertEnded(await scene.shoal('volume prune default/data-db-0 --yes'), 0, 'Erased the data of default/data-db-0.');
+  assert.equal(scene.files(), [0, 0, 0]);
+});
+
 test('a filling disk erases no more than it needs, in order, and without a quorum', () => {
   const scene = withSmallDisks(cluster());
   const [small, old, young, cache] = [

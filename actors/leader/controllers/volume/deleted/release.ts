@@ -48,7 +48,7 @@ export function rememberClaimOp(state: State, claim: PersistentVolumeClaim): Op 
   const statedMs = parseTime(annotations?.[keptAtAnnotation]);
   const remembering = withKeeping(volume, {
     namespaceUid: namespaceUidOf(state, namespace) ?? '',
-    policy: volume.spec.persistentVolumeReclaimPolicy ?? 'Retain',
+    ...(!hasRecords && { policy: volume.spec.persistentVolumeReclaimPolicy ?? 'Retain' }),
     hours: 0,
     // Anybody may write the annotation, and administrators read the time.
     at: statedMs === null ? deletionTimestamp : rfc3339(statedMs),
@@ -72,7 +72,7 @@ export function keepingOps(state: State, volume: PersistentVolume, context: Reco
   if (isDueForRecord(state, volume, keeping)) return recordOps(state, volume, keeping, context);
   if (keeping === null || volume.spec.persistentVolumeReclaimPolicy !== 'Retain' || isDeleting(volume)) return [];
   if (claim === null || !asksFor(state, claim, volume, keeping.namespaceUid)) return [];
-  const asBefore = withAt(withKeeping(volume, null), policyPath, keeping.policy);
+  const asBefore = withAt(withKeeping(volume, null), policyPath, keeping.policy ?? 'Retain');
   return write(withAt(asBefore, 'spec.claimRef.uid', claim.metadata.uid));
 }
 

@@ -43,7 +43,7 @@ import { recordOf, unconfirmedText, volumeHealth } from '../../../../../cluster/
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { displaceChores } from '../../../../leader/controllers/chores/machine.ts';
-import { deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
+import { canComeBack, deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
 import { erasureOf, isNamedBy } from './deleted-requests.ts';
 
 /** A request with `dryRun` gets the answer alone. */
@@ -275,6 +275,14 @@ export function planPrune(state: State, request: unknown, birth: () => Birth): P
       'NotFound',
       `there is no deleted claim or leftover file ${JSON.stringify(unknown)}; \`shoal volume\` lists them`,
     );
+  for (const name of names) {
+    const meant = deleted.filter((each) => isNamedBy(each, name) && canComeBack(each));
+    if (meant.length > 1)
+      return badRequest(
+        `nothing was erased, because ${String(name)} was deleted several times; name the volumes to erase: ` +
+          meant.map((each) => `${each.name} (deleted at ${each.at})`).join(', '),
+      );
+  }
   const files = all.filter((file) => names.some((name) => isFileOf(file, name)));
   const absent = files.find(({ node }) => !isNodeReady(state, node));
   if (absent !== undefined) return conflict(`node ${absent.node} is not ready`);
