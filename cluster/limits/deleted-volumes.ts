@@ -16,6 +16,8 @@ export const deletedVolumeLimits = {
   /** It goes sooner, up to this multiple, if the disk would be full within `horizonMs` at its latest rate. */
   thresholdsMax: 4,
   horizonMs: 4_000,
+  /** How long the room of erased data may take to show. Btrfs commits every 30 s. */
+  lateRoomMsMax: 40_000,
   /** The threshold that applies if evictions begin lower or are off: this share of the disk, up to these amounts. */
   thresholdShareMin: 0.025,
   thresholdMin: { bytes: 128 * 2 ** 20, inodes: 2_500 },

@@ -22,8 +22,8 @@ import { hasVolumesPort } from '../pod/volumes/calls.ts';
 import { syncMachine } from '../pod/volumes/sync-machine.ts';
 import { createHolding } from './holding.ts';
 import type { Holding } from './holding.ts';
-import { nextReading, noAmounts, readingPauseMs, shortUnit } from './shortage.ts';
-import type { Reading } from './shortage.ts';
+import { isRoomComing, nextReading, noAmounts, readingPauseMs, shortUnit } from './shortage.ts';
+import type { Erasure, Reading } from './shortage.ts';
 
 export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomMaker) | null {
   if (!hasVolumesPort(services)) return null;
@@ -40,6 +40,8 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
   let isAnnotating = false;
   /** Counts the erasures that have ended. A reading from before the last one says nothing of the next. */
   let erasures = 0;
+  /** The last one, while its room has yet to show. */
+  let awaited: Erasure | null = null;
 
   const machine = syncMachine.provide({ delays: { resync: pauseMs } });
   const actor = startRoot(machine, { id: 'deleted-volumes', clock: services.clock, input: { sync: read } });
@@ -96,9 +98,15 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
     const unit = reading === null ? undefined : shortUnit(reading.room, asked, reading.fallPerMs);
     const due = all().find((holding) => holding.isDue());
     const victim = due ?? (unit && victimFor(unit));
+    if (awaited !== null && (reading === null || !isRoomComing(awaited, reading))) awaited = null;
     if (victim === undefined) return grantRequests();
+    if (awaited !== null && due === undefined) return;
+    const before = reading?.room;
+    const { bytes } = victim.offered() ?? noAmounts;
     victim.erase((failure) => {
       erasures += 1;
+      if (failure === null && before !== undefined)
+        awaited = { atMs: services.nowMs(), bytes, freeBefore: before.free.bytes };
       port?.countAsFree(offered());
       announce(victim.record, failure, due === undefined);
       wake();

@@ -8,12 +8,16 @@ import type { Room } from '../../../cluster/ports/room.ts';
 export const noAmounts: Amounts = { bytes: 0, inodes: 0 };
 const units: readonly SpaceUnit[] = ['bytes', 'inodes'];
 
+function thresholdIn({ threshold, capacity }: Room, unit: SpaceUnit): number {
+  const { thresholdMin, thresholdShareMin } = deletedVolumeLimits;
+  return Math.max(threshold[unit], Math.min(thresholdMin[unit], capacity[unit] * thresholdShareMin));
+}
+
 /** The unit of which too little is left once `more` is free too. Erasing takes time, so a falling disk is short sooner. */
 export function shortUnit(room: Room, more: Amounts, fallPerMs: Amounts = noAmounts): SpaceUnit | undefined {
-  const { thresholdsMin, thresholdsMax, horizonMs, thresholdMin, thresholdShareMin } = deletedVolumeLimits;
+  const { thresholdsMin, thresholdsMax, horizonMs } = deletedVolumeLimits;
   return units.find((unit) => {
-    const least = Math.min(thresholdMin[unit], room.capacity[unit] * thresholdShareMin);
-    const threshold = Math.max(room.threshold[unit], least);
+    const threshold = thresholdIn(room, unit);
     const early = Math.min(thresholdsMax * threshold, fallPerMs[unit] * horizonMs);
     return room.capacity[unit] > 0 && room.free[unit] + more[unit] < Math.max(thresholdsMin * threshold, early);
   });
@@ -40,6 +44,23 @@ export function nextReading(last: Reading | null, room: Room, atMs: number): Rea
     lastStepPerMs: step,
     fallPerMs: byUnit((unit) => Math.min(step[unit], last.lastStepPerMs[unit])),
   };
+}
+
+export interface Erasure {
+  readonly atMs: number;
+  readonly bytes: number;
+  readonly freeBefore: number;
+}
+
+/**
+ * Whether the next erasure should wait for the room of this one, which some file systems show late: Btrfs only at its
+ * next commit. A disk that goes on filling, or is nearly full, can't wait.
+ */
+export function isRoomComing({ atMs, bytes, freeBefore }: Erasure, { room, atMs: nowMs }: Reading): boolean {
+  const gain = room.free.bytes - freeBefore;
+  const threshold = thresholdIn(room, 'bytes');
+  const canWait = room.free.bytes >= threshold && gain > -threshold / 4;
+  return canWait && bytes > 0 && gain < bytes / 2 && nowMs - atMs < deletedVolumeLimits.lateRoomMsMax;
 }
 
 /** The time until the next reading: half of what the fastest writer would need to fill the disk. */

@@ -207,6 +207,22 @@ test('a filling disk erases no more than it needs, in order, and without a quoru
   });
 });
 
+test('a file system that shows freed room late loses no more than one that shows it at once', () => {
+  const scene = withSmallDisks(cluster({ peers: 1 }));
+  const all = ['old', 'middle', 'young'].map((name) => localClaim(scene, `a/${name}`, 1, 2));
+  for (const each of all) each.remove();
+  scene.awaitDeleted(3);
+  const { engine } = scene.world.machine(1);
+  const afterCommit = engine.otherBytes;
+  const present = afterCommit();
+  const othersBytes = 8.1 * gibibyte - present;
+  engine.otherBytes = () => othersBytes + present;
+  scene.pass(30_000);
+  engine.otherBytes = () => othersBytes + afterCommit();
+  scene.pass(30_000);
+  assert.equal(scene.deletedNames(), ['middle', 'young']);
+});
+
 function deleteDatabase(scene) {
   for (const path of [`${sets}/db`, `${claims}/data-db-0`]) accepted(scene.call(1, 'DELETE', path), 200);
   scene.awaitDeleted(1);
