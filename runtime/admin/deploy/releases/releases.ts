@@ -2,7 +2,7 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { releaseLimits } from '../../../../cluster/limits/releases.ts';
-import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { rollbackTargetOf } from '../../../../cluster/objects/records/projects/releases.ts';
 import type {
   Operation,
@@ -411,12 +411,13 @@ export const changed = (all: Releases, number: number | undefined, fields: Parti
   releases: all.releases.map((each) => (each.number === number ? { ...each, ...fields } : each)),
 });
 
+/** The update strategy doesn't count: it says how a release is reached, and an upgrade of Shoal may change it. */
 export function isSame(a: readonly Unit[], b: readonly Unit[]): boolean {
   const objectsIn = (units: readonly Unit[]): unknown =>
     Object.fromEntries(
       units.map(({ workload, network, schedules = [] }) => [
         workload.metadata.name,
-        [workload['spec'], network, schedules],
+        [{ ...fieldsOf(workload['spec']), strategy: null }, network, schedules],
       ]),
     );
   return sameContent(objectsIn(a), objectsIn(b));

@@ -44,6 +44,12 @@ const statuses = (all) => all.releases.map((release) => statusOf(all, release));
 const first = succeed(steps.noReleases, 'v1');
 const second = succeed(first, 'v2', 'of-1');
 
+test('another update strategy makes no new release, so the way back stays', () => {
+  const changed = unit('web', 'v2');
+  changed.workload.spec.strategy = { type: 'RollingUpdate' };
+  assert.is(begin(second, [changed]), second);
+});
+
 test('a rollback leads to the last release that succeeded and differs', () => {
   assert.is(targetOf(first), undefined);
   assert.equal(wayBack(second), ['v1', 'of-1']);
