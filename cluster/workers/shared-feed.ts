@@ -10,6 +10,7 @@ import { networkPolicies } from '../objects/kinds/network-policy.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import type { KubeObject } from '../objects/types.ts';
 import type { AddressLoss } from '../protocol/workers.ts';
+import { assumedLevel } from '../release.ts';
 import { lowerBound } from '../state/order.ts';
 import { addressRecords } from '../state/network/pod-addresses.ts';
 import { get, list } from '../state/query.ts';
@@ -113,6 +114,8 @@ export function createSharedFeed(
       }
     }
     for (const key of changedAddressRecords(former, contents, changes, failed)) keys.add(key);
+    // Workers may hold the shared objects of an old release, which has no address records or other ones.
+    if (former.level < assumedLevel) resumableFrom = contents.revision;
     const losses = lossesBetween(former, contents, changes, failed);
     for (const loss of losses) log.push({ revision: contents.revision, loss });
     if (keys.size + losses.length > 0) append(keys, (key) => sharedObject(former, before, key));
@@ -207,7 +210,7 @@ export function createSharedFeed(
     revision,
     current,
     expire,
-    canResume: (from) => from >= resumableFrom && from >= knownAfter,
+    canResume: (from) => contents.level >= assumedLevel && from >= resumableFrom && from >= knownAfter,
     complete(nowMs) {
       expire(nowMs);
       whole ??= { revision: revision(), atMs: nowMs, chunks: encode(sharedLines(contents, failed), () => true) };

@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { alone } from '../../../../cluster/ports.ts';
+import { assumedLevel } from '../../../../cluster/release.ts';
 import { place } from '../../../../cluster/state/indexes.ts';
 import { addressBookOf, addressesOf } from '../../../../cluster/state/network/pod-addresses.ts';
 import { emptyContents } from '../../../../cluster/state/state.ts';
@@ -52,6 +53,15 @@ test("a worker learns neither a remote pod's name nor its other changes", () => 
   const { write, text } = follow();
   assert.not.match(text(), 'payroll');
   assert.is(write(podKey, pod({ conditions: [{ type: 'Ready', status: 'True' }] })), 0);
+});
+
+test('no worker resumes from data below the assumed level, whose address records differ', () => {
+  const stateAt = (revision, level) => ({ ...emptyContents('10.96.0.0/16'), revision, level });
+  const feed = createSharedFeed(stateAt(5, 7));
+  assert.not.ok(feed.canResume(5));
+  feed.advance(stateAt(6, assumedLevel), []);
+  feed.advance(stateAt(7, assumedLevel + 1), []);
+  assert.equal([5, 6, 7].map(feed.canResume), [false, true, true]);
 });
 
 const lostSince = (feed, revision) =>
