@@ -10,7 +10,11 @@ import type { BackupRecord } from '../../../cluster/objects/records/backups/back
 import { pointRecords, timeOfPoint } from '../../../cluster/objects/records/backups/restore-points.ts';
 import type { PointRecord } from '../../../cluster/objects/records/backups/restore-points.ts';
 import { stoppedReplicasAnnotation } from '../../../cluster/objects/records/projects/compose-annotations.ts';
-import { releaseListIn, releasesRecordName } from '../../../cluster/objects/records/projects/releases.ts';
+import {
+  isListCurrent,
+  releaseListIn,
+  releasesRecordName,
+} from '../../../cluster/objects/records/projects/releases.ts';
 import type { Deployment, KubeObject } from '../../../cluster/objects/types.ts';
 import { pointRecordOf, volumesSetAside } from '../../../cluster/state/backups/restore-points.ts';
 import { get, list } from '../../../cluster/state/query.ts';
@@ -64,9 +68,10 @@ function unsavedVolumes(state: State, namespace: string): Problem | null {
 function unfinishedRollback(state: State, namespace: string): Problem | null {
   const idle = list<Deployment>(state, resources.deployments, namespace).filter(isStopped);
   if (idle.length === 0) return null;
-  const record = get<KubeObject>(state, objectKey(resources.configMaps, namespace, releasesRecordName));
+  const configMap = (name: string): KubeObject | null => get(state, objectKey(resources.configMaps, namespace, name));
+  const record = configMap(releasesRecordName);
   const operation = releaseListIn(record)?.operation;
-  if (operation === undefined) return null;
+  if (operation === undefined || !isListCurrent(record, configMap('shoal-deploy'))) return null;
   const names = operation.stopped ?? operation.resumes;
   const stopped = idle.filter(({ metadata }) => names.includes(metadata.name));
   if (stopped.length === 0) return null;

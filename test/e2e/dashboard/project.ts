@@ -1,5 +1,6 @@
 // Creates the objects that `shoal deploy` leaves after a failed update, for test peers that can't run containers.
 
+import { stampOf } from '../../../cluster/objects/records/projects/releases.ts';
 import { application, markup } from './fixtures.ts';
 
 export async function createProject({ api }) {
@@ -63,7 +64,7 @@ export async function addReleases({ api }) {
     previous: 1,
     operation: { kind: 'deploy', phase: 'deployFailed', target: 3, migrated: ['site'], resumes: [] },
   });
-  const record = { metadata: { name: 'shoal-deploy.releases' }, data: { releases } };
+  const record = { metadata: { name: 'shoal-deploy.releases' }, data: { releases, stamp: stampOf(data.history) } };
   await api.json('POST', maps, record);
 }
 

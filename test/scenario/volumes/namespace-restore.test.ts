@@ -8,6 +8,8 @@ import { get, list } from '../../../cluster/state/query.ts';
 import { decodeState, encodeState } from '../../../cluster/state/snapshot.ts';
 import { groupedTasks } from '../../../cluster/state/backups/volume-tasks.ts';
 import { restoreInto } from '../../../runtime/admin/backup/namespace-restore.ts';
+import { openReleases } from '../../../runtime/admin/deploy/releases/release-store.ts';
+import * as releases from '../../../runtime/admin/deploy/releases/releases.ts';
 import { patient } from '../../../runtime/client/requests.ts';
 import { fileTools, repository, snapshot, tasks } from './file-tools.ts';
 import { claims, claimSpec, sets, workload } from './replicated.ts';
@@ -225,6 +227,53 @@ test('a restore that is refused, fails or is cancelled leaves no mix', async () 
   scene.has('new');
   const { volumes } = scene.call(1, 'GET', '/shoal/v1/volumes').object;
   assert.ok(volumes.some(({ formerClaim }) => formerClaim === 'default/uploads'));
+});
+
+test('after a backup of 0.7.0, which has no list of releases, its deployment is the current one', async () => {
+  const scene = createScene(calmPlan(1, 1));
+  scene.form();
+  const state = () => scene.world.checker.history.state;
+  const maps = '/api/v1/namespaces/default/configmaps';
+  const unitsOf = (version) => {
+    const workload = { kind: 'Deployment', metadata: { name: 'web' }, spec: specOf('web', version, 1, []) };
+    return [{ name: 'web', workload, network: [], secrets: [], after: [] }];
+  };
+  const data = { project: 'default', history: JSON.stringify({ previous: unitsOf(1), current: unitsOf(2) }) };
+  accepted(scene.call(1, 'POST', maps, { metadata: { name: 'shoal-deploy' }, data }), 201);
+  const opened = { title: 'Backup 1', backup: { state: decodeState(encodeState(state())) }, lost: [] };
+
+  const api = {
+    get: async ({ kind, metadata }) =>
+      kind === 'Namespace' ? {} : get(state(), `core/configmaps/default/${metadata.name}`),
+    async apply(object) {
+      const { status } = scene.call(1, 'PUT', `${maps}/${object.metadata.name}`, object);
+      if (status === 404) accepted(scene.call(1, 'POST', maps, object), 201);
+      return object;
+    },
+  };
+  const open = () => openReleases(api, 'default', 'default');
+  const now = '2027-01-01T00:00:00.000Z';
+  for (const version of [3, 4]) {
+    const store = await open();
+    const begun = releases.deploymentBegun(store.get(), { units: unitsOf(version), migrations: [], now });
+    await store.save(releases.operationSucceeded(begun, { now }));
+  }
+  async function currentAndPrevious() {
+    const all = (await open()).get();
+    const imageOf = (number) =>
+      releases.releaseAt(all, number).units[0].workload.spec.template.spec.containers[0].image;
+    return [all.current, all.previous].map(imageOf);
+  }
+  assert.equal(await currentAndPrevious(), ['shoal/app:4', 'shoal/app:3']);
+
+  async function send(method, url, body) {
+    const [path, query] = url.split('?');
+    const { status, object } = scene.call(1, method, path, body, query);
+    return { status, body: JSON.stringify(object) };
+  }
+  const restore = { client: patient({ send }), opened, source: 'default', target: 'default', print: console.log };
+  await restoreInto(restore, async () => {});
+  assert.equal(await currentAndPrevious(), ['shoal/app:2', 'shoal/app:1']);
 });
 
 test.run();

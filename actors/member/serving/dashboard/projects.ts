@@ -8,6 +8,7 @@ import type { PersistentVolumeClaim } from '../../../../cluster/objects/kinds/st
 import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import {
+  isListCurrent,
   releaseListIn,
   releasesRecordName,
   rollbackTargetOf,
@@ -160,7 +161,7 @@ export function projectSettings(
 function releasesOf(state: State, namespace: string): ReleaseView[] | null {
   const record = get<ConfigMap>(state, objectKey(resources.configMaps, namespace, releasesRecordName));
   const all = releaseListIn(record);
-  if (all === null) return null;
+  if (all === null || !isListCurrent(record, recordOf(state, namespace))) return null;
   return all.releases
     .toReversed()
     .map((release) => ({

@@ -1,6 +1,7 @@
 // A compose project's releases, and the operation under way. `shoal deploy` keeps them in a ConfigMap, which the
 // dashboard reads too.
 
+import { hashText } from '../../../random.ts';
 import { textAt } from '../../fields.ts';
 import type { KubeObject } from '../../types.ts';
 import { count, flag, having, listOf, oneOf, optional, text } from '../../values/shape.ts';
@@ -123,6 +124,18 @@ export function releaseListIn(record: KubeObject | null): ReleaseList | null {
   } catch {
     return null;
   }
+}
+
+export const stampOf = (history: string): string => hashText(history).toString(16);
+
+/**
+ * Whether the list still describes the project. It doesn't once a backup of 0.7.0 or earlier, which has no list, has
+ * replaced `history`. Such a history has no `stamp`, which tells it from an interruption between the two records.
+ */
+export function isListCurrent(record: KubeObject | null, history: KubeObject | null): boolean {
+  const stamp = stampOf(textAt(history, 'data.history'));
+  if (stamp === textAt(record, 'data.stamp')) return true;
+  return stamp === textAt(record, 'data.replacedStamp') && stamp === textAt(history, 'data.stamp');
 }
 
 const isReleaseList = having({

@@ -1,5 +1,5 @@
 // The record that gives a namespace to a project, with the last two deployments that succeeded. Commands decide
-// from the list of releases (`../releases/`), and from this history only where there is no list.
+// from the list of releases (`../releases/`), and from this history only where the list is missing or outdated.
 
 import { textAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';

@@ -1,11 +1,11 @@
-// Converts between the releases and the history, which is all that a project of 0.7.0 or earlier has.
+// Converts between the releases and the history, which is all that a project or backup of 0.7.0 or earlier has.
 
 import { rollbackTargetOf } from '../../../../cluster/objects/records/projects/releases.ts';
 import type { Operation } from '../../../../cluster/objects/records/projects/releases.ts';
 import type { History } from '../live/history.ts';
 import { migratingServices } from './migrations.ts';
 import { hasSwitched } from './operation.ts';
-import { changed, isSame, noReleases, releaseAt, replacedBy, withRelease } from './releases.ts';
+import { changed, isSame, releaseAt, replacedBy, withRelease } from './releases.ts';
 import type { Release, Releases } from './releases.ts';
 import { hashOf } from '../translate/context.ts';
 import type { Unit } from '../translate/workload.ts';
@@ -41,9 +41,9 @@ function leftOf({ operation }: Releases, owner: Release | undefined): History['l
   return owner === undefined || point === undefined ? undefined : { hash: hashOf(owner.units), point };
 }
 
-/** The releases of a project that has only a history. */
-export function releasesIn(history: History): Releases {
-  let all: Releases = { ...noReleases, takenDown: history.takenDown ?? [] };
+/** The releases according to a history that was written without the list. It wins wherever the two disagree. */
+export function withHistory(stored: Releases, history: History): Releases {
+  let all: Releases = { ...stored, takenDown: history.takenDown ?? [] };
 
   /** The number of the newest release with these units, which is added if there is none. */
   function numberOf(units: readonly Unit[], other?: number): number {
@@ -55,10 +55,13 @@ export function releasesIn(history: History): Releases {
   }
 
   function adopt(units: readonly Unit[], number: number, deployedAt: string | undefined): void {
+    const known = releaseAt(all, number);
     const isLeft = number === (isCurrentLeft ? current : previous) && history.left?.hash === hashOf(units);
     const name = isLeft ? history.left?.point : undefined;
+    const isKnownPoint = known?.points.some((each) => each.name === name) === true;
     const points = name === undefined ? [] : [{ name, migrated: [] }];
-    all = changed(all, number, { outcome: 'succeeded', deployedAt, points });
+    const outcome = number !== current && known?.outcome === 'rolledBack' ? 'rolledBack' : 'succeeded';
+    all = changed(all, number, { units, outcome, failure: undefined, deployedAt, ...(!isKnownPoint && { points }) });
   }
 
   const isCurrentLeft = history.isUnfinished === true && history.returning?.hasSwitched !== true;
@@ -67,12 +70,18 @@ export function releasesIn(history: History): Releases {
   const twin = isTwin && history.current !== undefined ? numberOf(history.current) : undefined;
   const previous = history.previous && numberOf(history.previous, twin);
   const current = history.current && numberOf(history.current, previous);
+  // If the release that was current has been left since, nobody knows with which point.
+  if (stored.current !== current && stored.current !== previous) all = changed(all, stored.current, { points: [] });
   if (history.previous && previous !== undefined) adopt(history.previous, previous, history.deployedAt?.previous);
   if (history.current && current !== undefined) adopt(history.current, current, history.deployedAt?.current);
 
   function operationOf(): Operation | undefined {
     const { isUnfinished = false, returning, attempted = [], left } = history;
-    const common = { migrated: [], resumes: [] };
+    const common = {
+      migrated: [],
+      resumes: stored.operation?.resumes ?? [],
+      workingHosts: stored.operation?.workingHosts,
+    };
     if (returning?.hasSwitched === true && current !== undefined)
       return { ...common, kind: 'dataRollback', phase: 'rollingBack', target: current, from: previous };
     if (!isUnfinished && returning === undefined) return undefined;

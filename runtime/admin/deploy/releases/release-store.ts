@@ -1,19 +1,22 @@
 // Reads and writes a project's releases, which have a ConfigMap of their own. The history in the project's record stands
-// in where that is missing or damaged. Each change goes to both, with matching stamps: without those, the previous
-// release's command takes the list for outdated.
+// in where that is missing, damaged or outdated. Each change goes to the list first, and then to the history.
 
 import { canonicalText } from '../../../../cluster/canonical.ts';
 import { textAt, textsAt } from '../../../../cluster/objects/fields.ts';
-import { releaseListIn, releasesRecordName } from '../../../../cluster/objects/records/projects/releases.ts';
-import { hashText } from '../../../../cluster/random.ts';
+import {
+  isListCurrent,
+  releaseListIn,
+  releasesRecordName,
+  stampOf,
+} from '../../../../cluster/objects/records/projects/releases.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { computer } from '../../../client/computer.ts';
-import { historyOf, releasesIn } from './history-conversion.ts';
+import { historyOf, withHistory } from './history-conversion.ts';
 import { historyRecordIn, ownHistory, unitsOfCopy } from '../live/history.ts';
 import { checkAllowed } from './operation.ts';
 import type { CommandEvent } from './operation.ts';
-import { bounded } from './releases.ts';
+import { bounded, noReleases } from './releases.ts';
 import type { Releases } from './releases.ts';
 import { hashOf, managedByLabel, manager } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
@@ -41,14 +44,13 @@ export async function openReleases(client: Client, namespace: string, project: s
   const allUnits = stored?.releases.flatMap(({ units }) => units);
   const { history, original } = await ownHistory(client, namespace, historyRecord, allUnits);
   const own = (units: readonly Unit[]): readonly Unit[] => (original ? unitsOfCopy(units, namespace, original) : units);
-  let all: Releases =
-    stored === null
-      ? releasesIn(history)
-      : {
-          ...stored,
-          releases: stored.releases.map((each) => ({ ...each, units: own(each.units) })),
-          takenDown: own(stored.takenDown),
-        };
+  const known = stored ?? noReleases;
+  let all: Releases = {
+    ...known,
+    releases: known.releases.map((each) => ({ ...each, units: own(each.units) })),
+    takenDown: own(known.takenDown),
+  };
+  if (stored === null || !isListCurrent(record, historyRecord)) all = withHistory(all, history);
 
   async function save(next: Releases): Promise<void> {
     const kept = bounded(next, (each) => Buffer.byteLength(Object.values(encode(each)).join('')));
@@ -84,8 +86,6 @@ export async function claimNamespace(client: Client, namespace: string, project:
   const store = await openReleases(client, namespace, project);
   await store.save(store.get());
 }
-
-const stampOf = (history: string): string => hashText(history).toString(16);
 
 const holds = (record: KubeObject | null, data: Readonly<Record<string, string>>): boolean =>
   Object.entries(data).every(([key, value]) => textAt(record, `data.${key}`) === value);

@@ -284,7 +284,7 @@ test('the history of 0.7.0 leads that command to the same release and point, wha
   }
 });
 
-test('an interruption between the two records loses nothing, and the list wins over the history', async () => {
+test('an interruption between the two records loses nothing, but a history that was written alone wins', async () => {
   const client = cluster();
   await client.save(second);
   const before = client.history();
@@ -292,8 +292,14 @@ test('an interruption between the two records loses nothing, and the list wins o
   await client.save(rollBack(second)).catch(() => undefined);
   assert.equal([client.history(), (await client.read()).operation.kind], [before, 'rollback']);
 
-  client.writeAsBefore({ current: unitsOf('v3'), previous: before.current });
-  assert.is((await client.read()).operation.kind, 'rollback');
+  client.writeAsBefore(before);
+  assert.equal([(await client.read()).operation, wayBack(await client.read())], [undefined, ['v1', 'of-1']]);
+
+  const left = { hash: hashOf(before.current), point: 'of-2' };
+  client.writeAsBefore({ current: unitsOf('v3'), previous: before.current, left });
+  const adopted = await client.read();
+  assert.equal(statuses(adopted), ['replaced', 'replaced', 'current']);
+  assert.equal([wayBack(adopted), adopted.releases[0].points[0].name], [['v2', 'of-2'], 'of-1']);
 });
 
 test('the stamps by which the command of 0.11.0 trusts the list match, also after an interruption', async () => {
