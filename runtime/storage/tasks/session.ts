@@ -20,6 +20,7 @@ import { damageOf } from '../replicated/filesystem-check.ts';
 import { volumePaths } from '../replicated/paths.ts';
 import { requireStore } from '../replicated/store.ts';
 import type { Pids, SessionRequest } from '../tasks.ts';
+import { preallocate } from './allocation.ts';
 import { foreignPath } from './foreign-source.ts';
 import { saveBlobs } from './image-blobs.ts';
 import { dropLiveSnapshot, savedRangesSuffix, SnapshotInterrupted, takeLiveSnapshot } from './live-snapshot.ts';
@@ -341,7 +342,7 @@ export function createSession(dir: string, signal: AbortSignal, id = mainSession
     if (bytes > roomBytes()) return false;
     const reserve = scratchReserve();
     try {
-      await runChecked(['fallocate', '--length', String(bytes), file], { signal });
+      await preallocate(file, bytes, floorBytes(scratch, thresholds), signal);
       if (freeBytes(scratch) >= reserve) return true;
     } catch (error) {
       if (!/no space left/i.test(messageOf(error))) throw error;
