@@ -37,7 +37,7 @@ export const sharingLimits = {
   /** A writer is suspended for this long when it is stopped, because the engine is slow to send its stop signal. */
   suspendMs: 2_000,
 
-  /** The reserve for the neighbours is this share of the disk, up to these amounts. */
+  /** The reserve for the neighbours is this share of the disk's bytes, and the threshold of inodes, up to these amounts. */
   reserveShare: 0.02,
   reserveMax: { bytes: 256 * 2 ** 20, inodes: 4_096 },
   /** How much of it the node holds in files. An inode costs a descriptor. */

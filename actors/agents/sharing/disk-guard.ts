@@ -84,7 +84,7 @@ export function createDiskGuard(
 
     const last = gauge.history.at(-1);
     const step = Math.max(now.amount * sharingLimits.sampleShare, sharingLimits.growthMin[unit] / 4);
-    const isLow = now.amount < threshold[unit];
+    const isLow = now.amount < threshold[unit] + 2 * reserveSize(unit, reading);
     const isOutdated = isLow && now.atMs - (last?.atMs ?? 0) > sharingLimits.growthWindowMs / 4;
     if (last === undefined || Math.abs(last.amount - now.amount) >= step || isOutdated) {
       gauge.history = withSample(gauge.history, now);

@@ -4,9 +4,13 @@
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { DiskSpace, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 
-/** Bulk writes leave the eviction threshold free, so they never need the room that a smaller reserve takes. */
-export const reserveSize = (unit: SpaceUnit, { capacity, threshold }: DiskSpace): number =>
-  Math.min(capacity[unit] * sharingLimits.reserveShare, sharingLimits.reserveMax[unit], threshold[unit] / 4);
+export function reserveSize(unit: SpaceUnit, { capacity, threshold }: DiskSpace): number {
+  const { reserveShare, reserveMax } = sharingLimits;
+  // A share of a small disk's inodes would be gone before a walk has found the writer.
+  if (unit === 'inodes') return Math.min(reserveMax.inodes, threshold.inodes);
+  // Bulk writes leave the eviction threshold free, so they never need the room that a smaller reserve takes.
+  return Math.min(capacity.bytes * reserveShare, reserveMax.bytes, threshold.bytes / 4);
+}
 
 /** What would be free if the node held nothing. */
 export const roomOn = (unit: SpaceUnit, { free, reserve }: DiskSpace): number => free[unit] + reserve[unit];
