@@ -118,7 +118,7 @@ test('a deployment that gets no point stops, unless the flag or the file lets it
     assert.equal([shop.tagsOf('db'), shop.files()], ['2', []]);
   }));
 
-test('a point goes to another copy if its node restarts and finds its own behind', () =>
+test('a point goes to another copy if its node restarts before the snapshot', () =>
   withoutRepository(
     release(1, 'replicated'),
     async (shop) => {

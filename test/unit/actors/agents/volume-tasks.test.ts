@@ -354,6 +354,18 @@ test('a backup fails once its node has no current copy, even if the first report
   assert.match(peer.task().message, "no longer has the claim's current data");
 });
 
+test('a backup whose copy has fallen behind waits for the leader to pass it on, while another copy is current', () => {
+  const peer = createNode('replicated');
+  const copies = [
+    { ...copy, inSync: false },
+    { ...copy, node: 'other' },
+  ];
+  peer.put(volumeRecords, 'pv', { copies });
+  peer.begin(backup);
+  peer.run(retryMs);
+  assert.equal([peer.task().phase, peer.calls()], ['running', []]);
+});
+
 for (const [freeBytes, asked] of [
   [900, [500]],
   [400, []],
