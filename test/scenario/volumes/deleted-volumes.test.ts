@@ -13,6 +13,8 @@ import { claims, claimSpec, cluster, database, sets, workload } from './replicat
 const gibibyte = 2 ** 30;
 const quarterGibibyte = 'x'.repeat(gibibyte / 4);
 const namespaces = '/api/v1/namespaces';
+const root = mkdtempSync(join(tmpdir(), 'shoal-deleted-'));
+process.once('exit', () => rmSync(root, { recursive: true }));
 
 /** The nodes' disks have 10 GiB, so they erase deleted data when less than 2 GiB is free. */
 function withSmallDisks(scene) {
@@ -20,8 +22,7 @@ function withSmallDisks(scene) {
     engine.diskBytes = 10 * gibibyte;
     engine.otherBytes = () => [...storage.files.values()].reduce((sum, text) => sum + (text?.length ?? 0), 0);
   }
-  const dir = mkdtempSync(join(tmpdir(), 'shoal-deleted-'));
-  process.once('exit', () => rmSync(dir, { recursive: true }));
+  const dir = mkdtempSync(join(root, 'scene-'));
   const deleted = () => scene.call(1, 'GET', '/shoal/v1/volumes').object.deleted;
   return {
     ...scene,
