@@ -31,7 +31,8 @@ export async function settleCheckout(
   const isEmpty =
     workloadsIn(installed).length === 0 && !installed.some((each) => each.kind === kinds.claim.kind && isOurs(each));
   const known = isEmpty ? [] : (choices.checkouts ?? []);
-  const sign = isEmpty ? null : await signOfOtherProject({ checkout, ids, known, releases });
+  const { takenOverAfter } = choices;
+  const sign = isEmpty ? null : await signOfOtherProject({ checkout, ids, known, releases, takenOverAfter });
   if (sign !== null) {
     const project = checkout.project.name;
     const losses = [
@@ -43,6 +44,7 @@ export async function settleCheckout(
   }
   return {
     checkouts: withCheckoutIds(sign === null ? known : [], ids),
+    ...(sign !== null && { takenOverAfter: releases.lastNumber }),
     // A kept preview may expire again, and its mark tells older commands as much.
     ...(isPreview !== true && { isProtected: true }),
   };

@@ -28,6 +28,8 @@ export interface Choices {
   readonly isProtected?: boolean | undefined;
   /** Where the project has been deployed from, oldest first. */
   readonly checkouts?: readonly CheckoutId[] | undefined;
+  /** The number of the last release before another checkout took the project over. */
+  readonly takenOverAfter?: number | undefined;
 }
 
 /** Whoever may view the project can read these, so names are hashed. */
@@ -75,6 +77,7 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   editsSeenMs: { ...a.editsSeenMs, ...b.editsSeenMs },
   warned: b.warned ?? a.warned,
   checkouts: b.checkouts ?? a.checkouts,
+  takenOverAfter: b.takenOverAfter ?? a.takenOverAfter,
   isProtected: b.isProtected ?? a.isProtected,
 });
 

@@ -21,16 +21,21 @@ interface Evidence {
   /** Where the project has been deployed from. */
   readonly known: readonly CheckoutId[];
   readonly releases: Releases;
+  /** The releases up to this number are another project's. */
+  readonly takenOverAfter?: number | undefined;
 }
 
 /** Why the checkout seems to be another project's. Null if it doesn't. */
-export async function signOfOtherProject({ checkout, ids, known, releases }: Evidence): Promise<string | null> {
+export async function signOfOtherProject(evidence: Evidence): Promise<string | null> {
+  const { checkout, ids, known, releases, takenOverAfter = 0 } = evidence;
   if (ids.some((id) => isAmong(known, id))) return null;
   const units = deployedUnits(releases);
   const own = ids.filter(isRepositoryId);
   const theirs = known.filter(isRepositoryId);
   // A fork or a renamed repository has another remote, but the same history.
-  const commits = releases.releases.flatMap(({ commit }) => commit ?? []);
+  const commits = releases.releases
+    .filter(({ number }) => number > takenOverAfter)
+    .flatMap(({ commit }) => commit ?? []);
   const isSameRepository =
     own.some(({ repository }) => theirs.some((each) => each.repository === repository)) ||
     (await hasAnyCommit(checkout.directory, commits));

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createRandom } from '../../../../../cluster/random.ts';
+import { merged } from '../../../../../runtime/admin/deploy/live/choices.ts';
 import { commitIn } from '../../../../../runtime/admin/deploy/releases/origin.ts';
 import {
   checkoutIds,
@@ -15,6 +16,8 @@ import {
 } from '../../../../../runtime/admin/deploy/sources/checkout-ids.ts';
 import { signOfOtherProject } from '../../../../../runtime/admin/deploy/sources/other-project.ts';
 import { encodeSettings, settingsIn } from '../../../../../runtime/admin/deploy/sources/settings.ts';
+import { selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
+import { settleCheckout } from '../../../../../runtime/cli/deploy/takeover.ts';
 
 let root = '';
 test.before(() => (root = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-checkouts-')))));
@@ -78,6 +81,26 @@ test('clones and forks pass whatever they change, and another repository or a si
   assert.match(await judge(write('ci/blog/docker')), 'from ./docker/ of this repository');
   rmSync(join(root, 'ci/docker'), { recursive: true });
   assert.is(await judge(write('ci/blog/docker')), null, 'moved');
+});
+
+test('after a takeover, the earlier repository needs consent again', async () => {
+  const first = repository('first', 'git@example.com:acme/first.git');
+  const second = repository('second', 'git@example.com:acme/second.git');
+  const installed = [{ kind: 'Deployment', metadata: { name: 'web', labels: selectorOf('web') } }];
+  const releases = { releases: [], lastNumber: 0, takenDown: [] };
+  let choices = {};
+  async function deploy(checkout, flags) {
+    const facts = { isProtected: true, installed: releases.lastNumber === 0 ? [] : installed, choices };
+    const ids = await checkoutIds(checkout.directory);
+    const named = { ...checkout, project: { ...checkout.project, name: 'docker' } };
+    choices = merged(choices, await settleCheckout({ checkout: named, ids, facts, releases }, flags));
+    releases.releases.push({ number: ++releases.lastNumber, commit: await commitIn(checkout.directory), units: [] });
+    return 'deployed';
+  }
+  await deploy(first, {});
+  await deploy(second, { confirm: 'docker' });
+  assert.match(await deploy(first, { yes: true }).catch(String), 'another Git repository');
+  assert.is(await deploy(second, { yes: true }), 'deployed');
 });
 
 test('without Git, another folder must resemble the deployed file', async () => {
