@@ -38,10 +38,11 @@ test('nodes read the same however a spreadsheet saved them', () => {
     `\ufeff${nodes.replaceAll('\n', ',,\r\n')},,,,\r\n`,
     `sep=;\n${nodes.replaceAll(',', ';').replace('8000', '8.000,00')}`,
     Buffer.from(`\ufeff${nodes.replaceAll(',', '\t')}`, 'utf16le'),
-    Buffer.from(`Größen\n\n${nodes}`, 'latin1'),
+    Buffer.from(`Größen\n\n${nodes}`),
     nodes.replace('8000', '"8,000"').replace('cpu_milli', ' CPU milli'),
   ];
   for (const variant of variants) assert.equal(read(variant, openbNodes()).items, items);
+  assert.throws(() => read(Buffer.from(`Größen\n\n${nodes}`, 'latin1'), openbNodes()), /not in UTF-8.*Windows-1252/);
 });
 
 test('rows left out are recorded, and doubtful values stop the import', () => {
