@@ -54,7 +54,7 @@ function page(found: PeerStatus): string {
     ...found.backups?.map(describeBackups) ?? [],
     ...found.transfers?.map(transferText) ?? [],
     verdict(found),
-    ...incidentsOf(found.problems).flatMap(({ problem, consequences }) =>
+    ...incidentsOf(found.problems ?? []).flatMap(({ problem, consequences }) =>
       [problemLine(problem), ...consequences.map((each) => `    ${problemLine(each)}`)]),
     ...found.quorum ? placementLines(found) : [],
   ].join('\n');

@@ -1,10 +1,11 @@
 // Draws the outages of one rule of random failures.
 
+import { uniform } from '../../../cluster/random.ts';
 import { labelOf } from '../../../cluster/objects/selector.ts';
 import type { Random } from '../../../cluster/random.ts';
 import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import { drawState } from '../model/ages.ts';
-import { drawMs, isFixed, randomFor, resample, uniform } from '../model/distribution.ts';
+import { drawMs, isFixed, randomFor, resample } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { FailuresSpec } from '../model/schema.ts';
 import type { Outage, Span } from '../model/types.ts';

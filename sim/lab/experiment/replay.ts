@@ -1,7 +1,8 @@
 // Plays a CSV file of outages from a given or seeded point, once or repeatedly.
 
+import { uniform } from '../../../cluster/random.ts';
 import type { OutagesSource } from '../model/csv-source.ts';
-import { randomFor, uniform } from '../model/distribution.ts';
+import { randomFor } from '../model/distribution.ts';
 import type { Span } from '../model/types.ts';
 import type { OutageRow } from '../traces/plain/outages.ts';
 import { extentMsOf } from './played.ts';

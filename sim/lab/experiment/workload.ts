@@ -1,10 +1,11 @@
 // Turns a workload's services, tasks, manifests and trace into replicas.
 
+import { uniform } from '../../../cluster/random.ts';
 import { present } from '../../../cluster/assert.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { collectManifests } from '../../scenario/file/manifests.ts';
-import { drawMs, randomFor, uniform } from '../model/distribution.ts';
+import { drawMs, randomFor } from '../model/distribution.ts';
 import { labLimits } from '../model/limits.ts';
 import type { WorkloadSpec } from '../model/schema.ts';
 import type { Replica, Span, Template, Work } from '../model/types.ts';

@@ -1,10 +1,11 @@
 // Draws the state of something that has been failing and recovering for a long time: a stationary alternating renewal
 // process. A random moment falls into a period with a chance proportional to its length, and anywhere within it.
 
+import { uniform } from '../../../cluster/random.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { lowerBound } from '../../../cluster/state/order.ts';
-import { normal, uniform } from './distribution.ts';
+import { normal } from './distribution.ts';
 import type { Distribution } from './distribution.ts';
 
 /** Whether it is down at a random moment, for how long it has been as it is, and how much longer it stays so. */

@@ -1,7 +1,7 @@
 // Random durations: fixed, exponential, Weibull, lognormal or measured.
 
 import { z } from 'zod';
-import { createRandom, hash32, hashText } from '../../../cluster/random.ts';
+import { createRandom, hash32, hashText, uniform } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
 import { positiveDuration } from '../../scenario/file/values.ts';
 import { measuredSettings } from './csv-source.ts';
@@ -76,9 +76,6 @@ export function drawMs({ scaleMs, shape, sigma, measured }: Distribution, random
 /** A standard normal number, by the Box–Muller transform. */
 export const normal = (random: Random): number =>
   Math.sqrt(-2 * Math.log(uniform(random))) * Math.cos(2 * Math.PI * uniform(random));
-
-/** Strictly between 0 and 1. */
-export const uniform = (random: Random): number => (random.u32() + 0.5) / 2 ** 32;
 
 /** Each purpose has its own generator, so that changing one part of an experiment doesn't move the others. */
 export const randomFor = (seed: number, purpose: string): Random => createRandom(hash32(seed, hashText(purpose)));

@@ -1,7 +1,7 @@
 // The failures of Los Alamos National Laboratory's computers, 1995 to 2005.
 
+import { uniform } from '../../../cluster/random.ts';
 import type { Random } from '../../../cluster/random.ts';
-import { uniform } from '../model/distribution.ts';
 import type { Outage, Span } from '../model/types.ts';
 import type { TraceFormat } from '../../scenario/csv/read.ts';
 
