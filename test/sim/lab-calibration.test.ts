@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createRandom } from '../../cluster/random.ts';
+import { createRandom, uniform } from '../../cluster/random.ts';
 import { builtInPolicies } from '../../actors/leader/scheduler/policies.ts';
 import { LabCluster } from '../../sim/lab/engine/cluster.ts';
 import { Timeline } from '../../sim/lab/engine/timeline.ts';
 import { drawRun } from '../../sim/lab/experiment/draw.ts';
 import { partsOf } from '../../sim/lab/experiment/load.ts';
-import { resample, uniform } from '../../sim/lab/model/distribution.ts';
+import { resample } from '../../sim/lab/model/distribution.ts';
 import { compare } from '../../sim/lab/results/compare.ts';
 import { executeRun } from '../../sim/lab/run.ts';
 import { load } from './lab-study.ts';
