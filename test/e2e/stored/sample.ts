@@ -32,6 +32,8 @@ export async function withPeers({ docker = false, shoal = shoalCommand }, body) 
     await peers.host.ok(['tee', '/proc/sys/net/ipv4/ip_local_reserved_ports'], '33443-33446');
     return await body(peers);
   } catch (error) {
+    // The tests report only once all have ended.
+    console.log(error);
     peers.printLogs();
     throw error;
   } finally {
