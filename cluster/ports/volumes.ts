@@ -59,8 +59,8 @@ export interface SubPathCall {
   readonly name: string;
   readonly volumePath: string;
   readonly subPath: string;
-  /** The user who is to own the directory, if this call creates it. */
-  readonly owner?: number;
+  /** Set for an image's `VOLUME`. While the directory is empty and root's, it gets the volume's mode, and this owner. */
+  readonly forImageVolume?: { readonly owner: number | undefined };
 }
 
 /** Creates a mount point inside a `files` volume. A runtime can't create one in a read-only mount. */

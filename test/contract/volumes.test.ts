@@ -58,6 +58,22 @@ const mayMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 if (!mayMount) console.log('SKIP mounts and ownership: they need root');
 const rootTest = mayMount ? test : test.skip;
 
+rootTest("the folder of an image's VOLUME is handed to the container's user, unless it holds files", async () => {
+  const { volumes, hostPath: volumePath } = realNode();
+  fs.chmodSync(volumePath, 0o777);
+  for (const name of ['left', 'shared', 'used', 'plain']) fs.mkdirSync(join(volumePath, name), 0o755);
+  fs.writeFileSync(join(volumePath, 'used/file'), '');
+  async function accessAfter(subPath, forImageVolume) {
+    await volumes.must({ call: 'sub-path', pod: 'a', name: subPath, volumePath, subPath, forImageVolume });
+    return access(join(volumePath, subPath));
+  }
+  assert.is(await accessAfter('new', { owner: 999 }), '777 999:0');
+  assert.is(await accessAfter('left', { owner: 999 }), '777 999:0');
+  assert.is(await accessAfter('shared', { owner: undefined }), '777 0:0');
+  assert.is(await accessAfter('used', { owner: 999 }), '755 0:0');
+  assert.is(await accessAfter('plain', undefined), '755 0:0');
+});
+
 test('a reader sees all of one version or all of the next', async () => {
   const { volumes } = realNode();
   const version = (n) => files({ first: `${n}`, 'sub/last': `${n}` });

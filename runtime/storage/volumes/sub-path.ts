@@ -1,7 +1,7 @@
 // Resolves a subPath inside its volume. Containers control the volume's contents, and could swap a directory for a link
 // between our check and the runtime's mount. So we open it without following links and bind-mount the open file.
 
-import { chmod, chown, link, lstat, mkdir, realpath, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { chmod, chown, link, mkdir, opendir, realpath, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { pathSegments } from '../../../cluster/objects/volumes.ts';
@@ -23,11 +23,11 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
   await unmountWithin(pin);
   await unlink(pin).catch(() => ignoring(['ENOENT'], rmdir(pin)));
 
-  const isNew = (await ignoring(['ENOENT'], lstat(resolved))) === null;
   const segments = pathSegments(relative(volume, resolved));
   return withPinned(volume, (root) =>
     descend(root, segments, root.stats.mode & 0o7777, async ({ path, stats }) => {
-      if (isNew && call.owner !== undefined) await ignoring(['EPERM'], chown(path, call.owner, -1));
+      if (call.forImageVolume !== undefined)
+        await ignoring(['EPERM', 'EACCES'], openIfUnused({ path, stats }, root, call.forImageVolume.owner));
       if (await storage.canMount()) {
         await (stats.isDirectory() ? mkdir(pin) : writeFile(pin, ''));
         await mount('--no-canonicalize', '--bind', path, pin);
@@ -42,6 +42,15 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
         : resolved;
     }),
   );
+}
+
+/** An engine that once mounted an unnamed volume here has left an empty mount point, which only root can write to. */
+async function openIfUnused({ path, stats }: Pinned, volume: Pinned, owner: number | undefined): Promise<void> {
+  if (!stats.isDirectory() || stats.uid !== 0) return;
+  await using entries = await opendir(path);
+  if ((await entries.read()) !== null) return;
+  await chmod(path, volume.stats.mode & 0o7777);
+  if (owner !== undefined) await chown(path, owner, -1);
 }
 
 /** Opens each segment from the one before, and creates those that are missing as directories with this mode. */

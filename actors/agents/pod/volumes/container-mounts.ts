@@ -92,13 +92,12 @@ export function planMounts(
       mounts.push(mount);
     } else {
       const id = { pod: pod.metadata.uid, name: `${spec.name}.${index}` };
-      const owner = standIns.includes(volumeMount) ? spec.security?.user : undefined;
       const call = {
         call: 'sub-path',
         ...id,
         volumePath: volume.path,
         subPath,
-        ...(owner !== undefined && { owner }),
+        ...(standIns.includes(volumeMount) && { forImageVolume: { owner: spec.security?.user } }),
       } as const;
       subPaths.push({ volume: name, mount, call });
     }
