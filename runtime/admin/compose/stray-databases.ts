@@ -12,12 +12,11 @@ export async function refuseStrayDatabases(
   containers: readonly DockerContainer[],
 ): Promise<void> {
   const lines: string[] = [];
-  for (const { Name, Config } of containers) {
+  for (const { Name, Config, Mounts } of containers) {
     const label = (key: string): string => Config.Labels?.[`com.docker.compose.${key}`] ?? '';
     const service = file?.services[label('service')];
     if (service === undefined || label('project') !== name || label('oneoff') === 'True') continue;
-    const changes = (await docker('container', 'diff', Name)).split('\n');
-    const written = changes.filter((line) => /^[AC] /.test(line)).map((line) => line.slice(2));
+    const written = writtenPaths(await docker('container', 'diff', Name), Mounts);
     const paths = strayDatabasesAmong(written, scratchOf(service));
     const [first] = paths;
     if (first === undefined) continue;
@@ -27,4 +26,15 @@ export async function refuseStrayDatabases(
     lines.push(`${copy} Save that with \`docker cp\`, recreate the container with the volume, and copy it back.`);
   }
   if (lines.length > 0) throw new Error([...new Set(lines), 'Nothing was imported.'].join('\n'));
+}
+
+/** The output of `docker diff` also lists mount points, such as that of a database file which is mounted by itself. */
+export function writtenPaths(diff: string, mounts: DockerContainer['Mounts']): string[] {
+  const isMounted = (path: string): boolean =>
+    mounts.some(({ Destination }) => `${path}/`.startsWith(`${cleanPath(Destination)}/`));
+  return diff
+    .split('\n')
+    .filter((line) => /^[AC] /.test(line))
+    .map((line) => line.slice(2))
+    .filter((path) => !isMounted(path));
 }
