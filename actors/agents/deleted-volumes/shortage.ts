@@ -54,9 +54,10 @@ export interface Erasure {
 
 /**
  * Whether the next erasure should wait for the room of this one, which some file systems show late: Btrfs only at its
- * next commit. A disk that goes on filling, or is nearly full, can't wait.
+ * next commit. A disk that goes on filling, or is nearly out of bytes or inodes, can't wait.
  */
 export function isRoomComing({ atMs, bytes, freeBefore }: Erasure, { room, atMs: nowMs }: Reading): boolean {
+  if (room.capacity.inodes > 0 && room.free.inodes < thresholdIn(room, 'inodes')) return false;
   const gain = room.free.bytes - freeBefore;
   const threshold = thresholdIn(room, 'bytes');
   const canWait = room.free.bytes >= threshold && gain > -threshold / 4;

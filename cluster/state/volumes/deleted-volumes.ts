@@ -71,7 +71,8 @@ export function fateOf(state: State, claim: PersistentVolumeClaim, volume: Persi
 /** A pod also owns the claim `TEMPLATE-POD` that goes when its StatefulSet is scaled down. An ephemeral one is `POD-VOLUME`. */
 function isEphemeral(claim: PersistentVolumeClaim): boolean {
   const owner = controllerOf(claim);
-  return owner?.kind === 'Pod' && claim.metadata.name.startsWith(`${owner.name}-`);
+  const { name } = claim.metadata;
+  return owner?.kind === 'Pod' && name.startsWith(`${owner.name}-`) && !name.endsWith(`-${owner.name}`);
 }
 
 /** Whether no pod has ever had the volume. */

@@ -20,10 +20,11 @@ function withImage(options: string, text: string, ...args: readonly string[]): s
 
 /** Moves the snapshot to `path`, where it is durable before this resolves. */
 export async function keepCopy(
-  { directory, image }: Source,
+  { directory, image, isLive }: Source,
   path: string,
   signal: AbortSignal,
 ): Promise<Omit<Snapshot, 'id'>> {
+  if (isLive === true) throw new Error("only a copy can be kept on the node, and this is the volume's own folder");
   // Mounting replays the journal, as after a power cut. Trimming gives the image's unused blocks back, where it can.
   const command =
     image === undefined

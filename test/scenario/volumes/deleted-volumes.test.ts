@@ -148,15 +148,16 @@ test("the data of a StatefulSet's claim is kept if scaling down deletes it", () 
   const scene = withSmallDisks(cluster({ peers: 1 }));
   const spec = {
     ...workload(1, []),
-    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec('local') }],
+    volumeClaimTemplates: ['data', 'db-0-log'].map((name) => ({ metadata: { name }, spec: claimSpec('local') })),
     persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' },
   };
+  spec.template.spec.containers[0].volumeMounts.push({ name: 'db-0-log', mountPath: '/log' });
   accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
   scene.until('the pod', () => scene.pods().some(isReady), 30_000);
   accepted(scene.call(1, 'PATCH', `${sets}/db`, { spec: { replicas: 0 } }), 200);
   scene.pass(15_000);
   assert.equal(list(scene.state(), 'core/persistentvolumeclaims'), []);
-  assert.equal(scene.deletedNames(), ['data-db-0']);
+  assert.equal(scene.deletedNames().toSorted(), ['data-db-0', 'db-0-log-db-0']);
 });
 
 test('a name that several deleted volumes had erases none of them', async () => {
