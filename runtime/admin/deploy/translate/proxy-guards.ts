@@ -8,7 +8,7 @@ import type { ComposeService, Project } from './project.ts';
 const openKinds = /^(addprefix|compress|contenttype|errors|headers|redirect\w+|replacepath\w*|retry|stripprefix\w*)$/;
 const passwordKinds = /^(basic_?auth|digestauth)$/;
 const publicEntryPoints = /^(web|web-?secure|https?3?)$/i;
-const caddyGuards = /^(basic_?auth|forward_auth|authorize|remote_ip|client_ip|client_auth|rate_limit|import)$/;
+const caddyGuards = /^(basic_?auth|forward_auth|authorize|remote_ip|client_ip|client_auth|rate_limit|import|abort)$/;
 
 /** Call it for a service that the ingress serves. `hasPassword`: the site has `x-shoal.password`. */
 export function refuseLostGuards(context: ServiceContext, hasPassword: boolean): void {
@@ -43,6 +43,8 @@ function guardsIn(label: string, value: string, isKept: Judge, isOpen: Judge): s
   if (/^caddy(_\d+)?\./.test(label)) {
     const words = [...label.split('.'), ...(label.includes('.@') ? value.split(/\s+/) : [])];
     const directives = words.map((word) => word.replace(/^\d+_|_\d+$/g, ''));
+    const answers = directives.some((word) => word === 'respond' || word === 'error');
+    if (answers && /(^|\s)40[134](\s|$)/.test(value)) return ['a refusal of some requests'];
     return directives.filter((word) => caddyGuards.test(word) && !isKept(word)).map((word) => `Caddy's ${word}`);
   }
   const firstVersion = /^traefik\.(?:[^.]+\.)?frontend\.(auth\.(?:basic|digest)|auth|whitelist|ratelimit)/.exec(label);

@@ -70,6 +70,8 @@ test("a service isn't served without a guard that its labels ask for", () => {
     { 'traefik.frontend.auth.basic.users': 'ada:hash' },
     { 'caddy_0.1_basic_auth.ada': 'hash' },
     { 'caddy.@outside': 'not remote_ip private_ranges' },
+    { 'caddy.@admin.path': '/admin*', 'caddy.respond': '@admin 403' },
+    { 'caddy.abort': '/admin*' },
   ];
   for (const labels of guarded)
     for (const service of [{ labels }, { deploy: { labels } }]) {
