@@ -113,6 +113,16 @@ test('the failover of an outage that began before time 0 is not counted', async 
   assert.equal([run.downtime, run.podsMoved], [3, 0]);
 });
 
+test('a task without work starts out ready, also if some node starts out down', async () => {
+  const run = await play({
+    workload: { tasks: [{ count: 2, for: '1h' }] },
+    policy: { scheduler: { ties: 'name' } },
+    failures: { trace: { format: 'csv', file: 'o.csv' } },
+    files: { 'o.csv': 'node,start,end\nnode-3,-12,500\n' },
+  });
+  assert.is(run.unavailability, 0);
+});
+
 test('drawing further into the future or the past only adds outages and tasks', () => {
   const rule = { uptime: { weibull: '2h', shape: 0.7 }, downtime: { exponential: '20m' } };
   const flap = { down: { exponential: '1m' }, up: { exponential: '2m' } };

@@ -14,6 +14,7 @@ import { fragmentation } from '../../sim/lab/engine/fgd.ts';
 import { Timeline } from '../../sim/lab/engine/timeline.ts';
 import { drawOutages } from '../../sim/lab/experiment/failures.ts';
 import { loadExperiment } from '../../sim/lab/experiment/load.ts';
+import { CodeInspector } from '../../sim/lab/experiment/own-code.ts';
 import { drawReplicas } from '../../sim/lab/experiment/workload.ts';
 import { drawMs, randomFor } from '../../sim/lab/model/distribution.ts';
 import { compare } from '../../sim/lab/results/compare.ts';
@@ -524,6 +525,16 @@ test("no run is reused after a file of a policy's code has changed", () => {
   assert.equal(run(), [2, 0, 15, 15]);
   write('stale/lib/sign.mjs', 'export const sign = -1;');
   assert.equal(run(), [1, 0, 0, 0]);
+});
+
+test("a module's fingerprint covers the data beside the study", () => {
+  write('data/policies/p.mjs', 'export default {};');
+  const fingerprintWith = (weights) => {
+    write('data/weights.json', weights);
+    const inspector = new CodeInspector(join(dir, 'data'), join(dir, 'data/s.yaml'));
+    return inspector.codeOf({ module: 'policies/p.mjs' }).fingerprint;
+  };
+  assert.is.not(fingerprintWith('[1]'), fingerprintWith('[-1]'));
 });
 
 test('the examples that need no trace load', () => {

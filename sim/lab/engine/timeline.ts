@@ -226,11 +226,11 @@ export class Timeline {
   #planArrivals(replicas: readonly Replica[]): void {
     const clock = this.#clock;
     for (const replica of replicas) {
-      const { template, fromMs, untilMs } = replica;
+      const { template, fromMs, untilMs, work } = replica;
       if (untilMs <= fromMs) continue;
       if (template.service === null) this.#tasksToCome += 1;
-      const isInitialService = template.service !== null && fromMs === 0;
-      clock.at(isInitialService ? clock.nowMs : fromMs, () => this.#arrive(replica));
+      const startsOutReady = work === undefined && fromMs === 0;
+      clock.at(startsOutReady ? clock.nowMs : fromMs, () => this.#arrive(replica));
     }
   }
 

@@ -70,9 +70,9 @@ export class CodeInspector {
     const { module, parameters, program } = scheduler;
     if (module === undefined) return program && this.untracedCode(program);
     const files = this.#probe(module, parameters)?.files;
-    // The folder covers what the module reads, or imports only later.
-    const folder = dirname(resolve(this.#baseDir, module));
-    return { fingerprint: files === undefined ? null : this.#fingerprint(files, [folder]), isTraced: true };
+    // The folders cover what the module reads, or imports only later.
+    const folders = [this.#baseDir, dirname(resolve(this.#baseDir, module))];
+    return { fingerprint: files === undefined ? null : this.#fingerprint(files, folders), isTraced: true };
   }
 
   /** `words` may name files. */

@@ -4,7 +4,7 @@
 import { plural } from '../../scenario/output/table.ts';
 import { sum } from '../../../cluster/sum.ts';
 import { labLimits } from '../model/limits.ts';
-import { isOfTasks } from '../model/metrics.ts';
+import { isOfTasks, metrics as definitions } from '../model/metrics.ts';
 import type { MetricName } from '../model/metrics.ts';
 import type { RunResult } from './compare.ts';
 import { effectiveCount, meanOf, withoutWindfalls } from './statistics.ts';
@@ -44,15 +44,32 @@ const ofClusterTime: ReadonlySet<MetricName> = new Set([
   'timeSlow',
 ]);
 
+/** The cost that shows whether an outage touched this metric. Undefined if no outage is traced to it. */
+function harmCostOf(metric: MetricName): MetricName | undefined {
+  if (isOfTasks(metric) || ofClusterTime.has(metric)) return 'workLost';
+  if (ofEndState.has(metric) || chargedAs[metric] === 'downtime') return 'downtime';
+  return metric in chargedAs ? 'unavailability' : undefined;
+}
+
+/** Whether the outages harmed only the policy that is behind. They may hit the other rarely, and hard. */
+function sparedLeader({ metric, runs, baselineRuns, differences }: Omit<Pair, 'policy' | 'baseline'>): boolean {
+  const harm = harmCostOf(metric);
+  if (harm === undefined) return false;
+  const wasHarmed = (own: readonly RunResult[]): boolean => own.some(({ evidence }) => evidence?.costs[harm]);
+  const leads = meanOf(differences) > 0 === (definitions[metric].better === 'higher');
+  return wasHarmed(runs) !== leads && wasHarmed(baselineRuns) === leads;
+}
+
 /** How many equally telling outages lie behind a difference. Infinity if it owes nothing to the luck of outages. */
-export function outagesBehind({ metric, runs, baselineRuns, differences }: Omit<Pair, 'policy' | 'baseline'>): number {
+export function outagesBehind(pair: Omit<Pair, 'policy' | 'baseline'>): number {
+  const { metric, runs, baselineRuns, differences } = pair;
   const both = [...runs, ...baselineRuns];
   const charged = chargedAs[metric];
   if (!both.some(({ evidence }) => evidence?.isRandom)) {
     // The seed may still decide which pods a fixed outage hits.
     const varies = differences.some((each) => each !== differences[0]);
     const restsOnOutages = (charged !== undefined || ofEndState.has(metric)) && both.some(({ evidence }) => evidence);
-    if (!varies || !restsOnOutages) return Infinity;
+    if (!varies || !restsOnOutages) return sparedLeader(pair) ? differences.length : Infinity;
   }
   const combined = (name: MetricName, combine: (own: number, other: number) => number): number[] =>
     runs.flatMap(({ evidence }, seed) => {

@@ -115,8 +115,10 @@ function hiddenDefeats(policies: Comparison['policies'], differences: readonly D
   });
 }
 
-function differenceText({ policy, better, doubt, unserved = 0 }: Difference): string {
-  if (better !== null) return better === policy ? 'better' : 'worse';
+function differenceText({ policy, interval, better, doubt, unserved = 0 }: Difference): string {
+  const includesZero = interval !== null && interval[0] < 0 && interval[1] > 0;
+  if (better !== null)
+    return `${better === policy ? 'better' : 'worse'}${includesZero ? ', with outliers capped' : ''}`;
   if (doubt === 'unserved') return `the leader left out ${plural(unserved, 'task')}`;
   if (doubt === 'same') return 'same';
   return doubt === 'chance' || doubt === 'few-outages' ? "can't tell" : '';

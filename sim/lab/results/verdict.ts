@@ -2,7 +2,7 @@
 // their verdicts from here. A study of equal policies names a better one at most once in twenty.
 
 import { labLimits } from '../model/limits.ts';
-import { completionMetrics, metrics, waitMetrics } from '../model/metrics.ts';
+import { isOfTasks, metrics } from '../model/metrics.ts';
 import type { MetricName } from '../model/metrics.ts';
 import type { RunResult } from './compare.ts';
 import { outagesBehind, outagesMin } from './evidence.ts';
@@ -50,13 +50,7 @@ const powerMargin = 0.84;
 const degreesMax = 200;
 
 /** A policy can improve these by leaving hard tasks out. */
-const improvedByDropping: ReadonlySet<MetricName> = new Set([
-  ...waitMetrics,
-  ...completionMetrics,
-  'workLost',
-  'slownessLoss',
-  'ettr',
-]);
+const isImprovedByDropping = (metric: MetricName): boolean => isOfTasks(metric) && metric !== 'tasksCompleted';
 
 /** Rules on pairs that share one chance of error, by Holm's method. */
 export function rulingsOn(family: readonly Pair[]): Map<Pair, Ruling> {
@@ -130,7 +124,7 @@ function chanceOf(differences: readonly number[]): number {
 function clearRuling({ metric, policy, baseline, runs, baselineRuns, differences }: Pair): Ruling {
   const leads = meanOf(differences) > 0 === (metrics[metric].better === 'higher');
   const [ahead, behind] = leads ? [runs, baselineRuns] : [baselineRuns, runs];
-  const unserved = improvedByDropping.has(metric) ? countUnserved(ahead, behind) : 0;
+  const unserved = isImprovedByDropping(metric) ? countUnserved(ahead, behind) : 0;
   if (unserved > 0 && unserved >= countUnserved(behind, ahead)) return { better: null, doubt: 'unserved', unserved };
   return { better: leads ? policy : baseline };
 }

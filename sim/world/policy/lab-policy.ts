@@ -13,7 +13,7 @@ export interface PolicyContext<Parameters = Readonly<Record<string, unknown>>> e
 }
 
 export interface LabView {
-  /** The simulated time since the run began. */
+  /** The simulated time. It is negative during a warm-up. */
   readonly nowMs: () => number;
   /** A node's failures so far, oldest first. */
   readonly failuresOf: (node: string) => readonly NodeFailure[];
