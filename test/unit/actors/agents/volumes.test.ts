@@ -10,7 +10,6 @@ import { isUnused } from '../../../../cluster/objects/kinds/local-data.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { localDataFinalizer, localProvisioner, storage } from '../../../../cluster/objects/kinds/storage.ts';
 import { list } from '../../../../cluster/state/query.ts';
-import { contentsOf } from '../../../../cluster/state/state.ts';
 import { createVolumesWorld } from './volumes-world.ts';
 
 const config = { name: 'config', configMap: { name: 'app' } };
@@ -264,22 +263,18 @@ test('a new volume is recorded before its pod starts, and is never created again
   assert.is(second.ready, 1);
 });
 
-test("an earlier release's volume is new only to the pod that was waiting for it", () => {
-  const volume = { metadata: { annotations: provisioned, creationTimestamp: '2026-01-02' } };
+test("an earlier release's volume is new to no pod, and a pending one only to a pod that has never run", () => {
+  const volume = (annotations) => ({
+    metadata: { annotations: { ...provisioned, ...annotations }, creationTimestamp: '2026-01-02' },
+  });
   const pod = (creationTimestamp, containerID) => ({
     metadata: { creationTimestamp },
     status: { containerStatuses: [{ containerID }] },
   });
-  const cases = [
-    [pod('2026-01-01'), 2],
-    [pod('2026-01-01', 'docker://1'), 2],
-    [pod('2026-01-03'), 2],
-    [pod('2026-01-01'), 3],
-  ];
-  assert.equal(
-    cases.map(([each, level]) => isUnused(volume, each, level)),
-    [true, false, false, false],
-  );
+  const pods = [pod('2026-01-01'), pod('2026-01-01', 'docker://1'), pod('2026-01-03')];
+  const verdicts = (annotations) => pods.map((each) => isUnused(volume(annotations), each));
+  assert.equal(verdicts({}), [false, false, false]);
+  assert.equal(verdicts({ 'shoal.dev/data': 'pending' }), [true, false, true]);
 });
 
 test('a local claim whose node is gone is a problem', () => {
@@ -291,7 +286,6 @@ test('a local claim whose node is gone is a problem', () => {
 test('a local volume is reported as missing while its directory is gone, but not before its first use', () => {
   const world = createVolumesWorld();
   const { files } = world.storage;
-  contentsOf(world.services.state()).level = 4;
   world.put(resources.nodes, 'node-1', { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, '');
   function isMissing() {
     for (const seconds of [31, 1]) world.run(seconds);

@@ -17,7 +17,6 @@ import { createRandom } from '../../../../../cluster/random.ts';
 import { place } from '../../../../../cluster/state/indexes.ts';
 import { get } from '../../../../../cluster/state/query.ts';
 import { contentsOf, createState } from '../../../../../cluster/state/state.ts';
-import { features } from '../../../../../cluster/features.ts';
 import { memoryShortageCondition } from '../../../../../cluster/objects/records/memory/memory-evictions.ts';
 
 const MiB = 2 ** 20;
@@ -69,7 +68,7 @@ test("if a node's available memory dips two nights in a row, the lower value sta
  * A cluster of nodes n0, n1… with one StatefulSet. `reports` holds the peaks that nodes report, in MiB by node and pod.
  */
 function clusterOf(nodes, outsideMiB = {}) {
-  const state = { ...contentsOf(createState()), level: features['memory-estimates'].level };
+  const state = { ...contentsOf(createState()) };
   const put = (resource, object) => place(state, keyOf(resource, object), object);
   const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '1970-01-01T00:00:00Z' }];
   const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: 'db', controller: true };

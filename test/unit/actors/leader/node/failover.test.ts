@@ -27,7 +27,10 @@ function writtenBy(manager, name, annotations) {
   return { ...barePod(name, { ...onFirst, tolerations: outage(5) }), metadata: { name, managedFields, annotations } };
 }
 
-/** Kills the nodes and returns, by workload name, after how many seconds its first pod was evicted. */
+const workloadOf = (podName) => podName.split('-')[0];
+const workloadsWithDeletedPods = (cluster) => [...new Set(cluster.terminating().map(workloadOf))].sort();
+
+/** Kills the nodes and returns, by workload name, after how many seconds its first pod was deleted or replaced. */
 function evictionTimes(cluster, nodes = [1]) {
   const { world } = cluster,
     times = {};
@@ -35,11 +38,9 @@ function evictionTimes(cluster, nodes = [1]) {
   world.run(1_000 - (world.nowMs() % 1_000));
   const startMs = world.nowMs();
   world.listen((changes) => {
-    for (const {
-      object: { kind, metadata },
-    } of changes) {
-      if (kind !== 'Pod' || !metadata.deletionTimestamp) continue;
-      times[metadata.name.split('-')[0]] ??= Math.round((world.nowMs() - startMs) / 1_000);
+    for (const { object } of changes) {
+      if (object.kind !== 'Pod' || !(object.metadata.deletionTimestamp || isReplaced(object))) continue;
+      times[workloadOf(object.metadata.name)] ??= Math.round((world.nowMs() - startMs) / 1_000);
     }
   });
   for (const n of nodes) world.setLiveness(`id-${n}`, 'dead');
@@ -73,6 +74,7 @@ test('only replicas without data are evicted early', () => {
     db: 300,
     job: 300,
   });
+  assert.equal(workloadsWithDeletedPods(cluster), ['bare', 'claim', 'db', 'job', 'orphan', 'writer']);
 });
 
 test('the 5 s that earlier releases stored are extended, but not the 5 s that a user wrote', () => {
@@ -98,6 +100,7 @@ test('an announced stop extends default tolerations only', () => {
   );
   cluster.patch('nodes', 'peer-1', { metadata: { annotations: { [restartAnnotation]: 'stopped' } } });
   assert.equal(evictionTimes(cluster), { web: 120, t5: 5, t300: 300 });
+  assert.equal(workloadsWithDeletedPods(cluster), ['t300', 't5']);
 });
 
 for (const [data, expected] of [
