@@ -44,6 +44,7 @@ export async function addVariablesAndSchedules({ api }) {
 /** Adds the releases that today's command keeps beside that history. */
 export async function addReleases({ api }) {
   const maps = '/api/v1/namespaces/my-blog/configmaps';
+  const { data } = await api.json('GET', `${maps}/shoal-deploy`);
   const release = (number, outcome, more) => ({
     number,
     outcome,

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { assumedLevel } from '../../../../cluster/release.ts';
 import { createAuthority } from '../../../../runtime/api/http/certificates.ts';
 import { shoalCommand } from '../../../e2e/cluster.ts';
 import { beforeAll } from '../../../before-all.ts';
@@ -24,7 +25,9 @@ const dates = { caExpiresAt: '2036-01-01T00:00:00Z', rotationEndsAt: null };
 async function clusterEntry(name) {
   const items = [{ host: `${name}.example`, namespaces: ['default'], state: 'Serving', nodes: [], message: '' }];
   servers[name] = createServer(({ url }, response) =>
-    response.end(JSON.stringify({ items: url.includes('domains') ? items : [], ...dates })),
+    response.end(
+      JSON.stringify({ items: url.includes('domains') ? items : [], upgrade: { level: assumedLevel }, ...dates }),
+    ),
   );
   await new Promise((resolve) => servers[name].listen(0, '127.0.0.1', resolve));
   const authority = Buffer.from((await createAuthority(name)).cert).toString('base64');

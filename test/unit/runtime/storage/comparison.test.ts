@@ -48,11 +48,11 @@ test('the time left follows the rate of the current stage, and is reported once 
   const copy = { ...newCopy('a', 'copy', true), session: { export: 'e1', resync: 'none', pass: 0 } };
   const blank = newRecord('pvc-1', { sizeBytes: 1, wantedCopies: 1, requiredCopies: 1 }, { uid: 'u', nowWallMs: 0 });
   let record = { ...blank, openedEpoch: 0, copies: [copy] };
-  function afterSecond(doneBytes, totalBytes, reportsAmounts = true) {
+  function afterSecond(doneBytes, totalBytes) {
     nowMs += 1_000;
     gauge.advance(doneBytes, totalBytes);
     const store = { copy: 'copy', marks: {}, progress: [gauge.progress()] };
-    record = withOwnReports({ node: 'a', record, status: { store }, memory: emptyMemory, reportsAmounts }, record);
+    record = withOwnReports({ node: 'a', record, status: { store }, memory: emptyMemory }, record);
     const { percent, amount } = volumeHealth(createState(), record).copies[0].progress;
     return [percent, amount?.leftMs];
   }
@@ -62,7 +62,7 @@ test('the time left follows the rate of the current stage, and is reported once 
   assert.equal(afterSecond(50, 100), [50, 3_000]);
   assert.equal(afterSecond(0, 8), [0, undefined]);
   assert.equal(afterSecond(2, 8), [25, 3_000]);
-  assert.equal(afterSecond(4, 8, false), [50, undefined]);
+  assert.equal(afterSecond(4, 8), [50, 2_000]);
 });
 
 test.run();
