@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { beforeAll } from '../../../../before-all.ts';
 import { createRandom } from '../../../../../cluster/random.ts';
 import { merged } from '../../../../../runtime/admin/deploy/live/choices.ts';
 import { commitIn } from '../../../../../runtime/admin/deploy/releases/origin.ts';
@@ -20,7 +21,7 @@ import { selectorOf } from '../../../../../runtime/admin/deploy/translate/contex
 import { settleCheckout } from '../../../../../runtime/cli/deploy/takeover.ts';
 
 let root = '';
-test.before(() => (root = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-checkouts-')))));
+beforeAll(test, () => (root = realpathSync(mkdtempSync(join(tmpdir(), 'shoal-checkouts-')))));
 test.after(() => rmSync(root, { recursive: true }));
 
 const git = (folder, ...args) =>
