@@ -23,6 +23,8 @@ export async function openSite(names: readonly string[], unsyncedMs: number, giv
   const release = given ?? join(router.dir, 'release');
   const repository = join(router.dir, 'repository');
   const pending = new Set();
+  /** An earlier release may ask for another version of Traefik. */
+  let firstTraefik = traefikImage;
 
   const site = {
     laptop,
@@ -79,6 +81,7 @@ export async function openSite(names: readonly string[], unsyncedMs: number, giv
       server.isUsed = true;
       await server.powerOn();
       await makeTraefik(server.docker);
+      await server.run(`docker tag ${traefikImage} ${firstTraefik}`);
     },
 
     /** Takes effect on each server at its next boot. */
@@ -103,9 +106,8 @@ export async function openSite(names: readonly string[], unsyncedMs: number, giv
         laptop.ok(laptop.shell(`cp -R ${import.meta.dirname}/../guestbook .; guestbook/make-postgres.sh`, 'you')),
       ]);
       await site.install(from);
-      // An earlier release may ask for another version of Traefik.
-      const [, image] = /image: (\S+)/.exec(await site.ask('shoal ingress enable --print'));
-      await servers[0].run(`docker tag ${traefikImage} ${image}`);
+      [, firstTraefik] = /image: (\S+)/.exec(await site.ask('shoal ingress enable --print'));
+      await servers[0].run(`docker tag ${traefikImage} ${firstTraefik}`);
       await site.type(`shoal add you@${servers[0].name} --release ${from} --yes`);
       await site.type(`shoal ingress enable --acme you@example.com ${pebble.flags.join(' ')}`);
       await site.type('shoal deploy');
