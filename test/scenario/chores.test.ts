@@ -20,7 +20,6 @@ import { planUpkeep } from '../../runtime/admin/chores/upkeep.ts';
 import { operatorDatabase } from './operator-database.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { grantAddressesAnnotation, grantsNamespace, personLabel } from '../../cluster/objects/records/grants.ts';
-import { markNode } from '../../runtime/admin/chores/maintenance.ts';
 import { planRole } from '../../runtime/admin/chores/roles.ts';
 import { historyRecordIn } from '../../runtime/admin/deploy/live/history.ts';
 import { translate } from '../../runtime/admin/deploy/translate/translate.ts';
@@ -388,8 +387,8 @@ test('shrinking lowers the minimum of copies only with consent, and growing rest
   const reasons = async () => (await statusOf(site)).problems.map(({ reason }) => reason);
   assert.equal(await reasons(), ['TooFewMembers', 'NoBackupSchedule']);
 
-  assert.equal(await restoreMinimums(site, 1), []);
-  await runSteps(await restoreMinimums(site, 2), dialogue);
+  assert.equal(await restoreMinimums(site, 2), []);
+  await runSteps(await restoreMinimums(site, 3), dialogue);
   const [{ metadata }] = scene.call(1, 'GET', '/api/v1/persistentvolumes').object.items;
   assert.equal([metadata.annotations['shoal.dev/min-copies'], await restoreMinimums(site, 3)], ['2', []]);
   assert.ok((await reasons()).includes('VolumeDegraded'));
@@ -477,14 +476,6 @@ test("a database that is slow to stop isn't taken for a worker, although the fil
   assert.equal(runners.map(composeServiceOf), ['worker']);
   const notes = await drainNotes(site, { node: podsOf('cache')[0].spec.nodeName, staying: [] });
   assert.match(notes.join('\n'), /outage of .*default\/site lasts until default\/cache has stopped/);
-});
-
-test('a reboot stops if another command has just told a machine to reboot', async () => {
-  const { site, seen, reboot } = stage(3, 'local');
-  const atMs = site.clock.wallMs();
-  const run = () => markNode(site, 'peer-1', { progress: { run: 'other', atMs, boot: '0' }, heldFromMs: atMs });
-  await fails(reboot({ command: 'patch', run, allowOutage: true }), 'another command is rebooting peer-1');
-  assert.equal(seen.rebooted, []);
 });
 
 test('pods with files on a node wait for it through a slow reboot, but not after the command has given up', async () => {

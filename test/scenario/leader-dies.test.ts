@@ -176,7 +176,7 @@ for (const [moment, title] of [
       // The migration that was rolled back must not run again.
       await change(() => start(['web'], flags), [], 1);
       await change(() => restart(['web'], flags), ['web 1'], 1);
-      await change(() => down([], flags), [], 0);
+      await change(() => down([], { ...flags, confirm: 'default' }), [], 0);
       assert.equal(stored('apps/deployments', 'default'), []);
 
       const secrets = () => stored('core/secrets', 'kube-system').map(({ metadata }) => metadata.name);

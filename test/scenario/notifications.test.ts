@@ -57,12 +57,16 @@ function withEnvironment(name, variables) {
 }
 const crashing = (name, afterMs = 100) =>
   withEnvironment(name, { SIM_EXIT_AFTER_MS: `${afterMs}`, SIM_EXIT_CODE: '3' });
+function withoutBackups(scene) {
+  accepted(scene.call(1, 'PATCH', '/shoal/v1/backup/schedule', { none: true }), 200);
+  return scene;
+}
 const deploy = (scene, object) => accepted(scene.call(1, 'POST', deploymentsPath, object), 201);
 const change = (scene, { metadata, spec }) =>
   accepted(scene.call(1, 'PATCH', `${deploymentsPath}/${metadata.name}`, { spec }), 200);
 
 test('planned maintenance holds back the alarms that it causes, and only for its time', () => {
-  const base = database({ node: 2 });
+  const base = withoutBackups(database({ node: 2 }));
   base.healthy();
   base.world.replication.writeUntil(0);
   const scene = subscribed(base);
@@ -114,7 +118,7 @@ test('a dead leader is reported once, and so is its return; a restart is not', (
 });
 
 test('a lost node is one message and one entry, which carry its consequences', () => {
-  const base = database({ node: 2 });
+  const base = withoutBackups(database({ node: 2 }));
   base.healthy();
   const scene = subscribed(base);
   scene.world.crash(3, true);
