@@ -31,7 +31,7 @@ if (!hasBrowser) console.log('SKIP the page of a crash: Chromium is missing');
       assert.match(await page.locator('#rows [aria-current=true]').textContent(), /^0\.000000 s.*crash.*a power cut/);
       assert.match(await page.locator('#cursor-text').textContent(), /^0\.000000 s.*crash/);
       const events = await page.locator('#rows').textContent();
-      assert.match(events, /look.*cat \/data\/a gives "1"/);
+      assert.match(events, /look.*cat \/data\/a succeeds(?!:)/);
       assert.match(events, /step.*mv new b; sync \. begins/);
       assert.match(await page.locator('#effects').textContent(), /damaged 1 file.*\/data\/new/s);
     } finally {

@@ -82,7 +82,7 @@ on("cluster-admin can run Shoal's own commands until it is revoked", async (clus
 
 on('a slip grants nothing, and overwrites nothing', async ({ peer, dir }) => {
   const { kubeconfig } = peer(1),
-    output = ['--output', join(dir, 'slip')];
+    output = ['--out', join(dir, 'slip')];
   for (const [args, message] of [
     [['grant', 'bob', '--role', 'editor', ...output], 'no ClusterRole "editor"'],
     [['grant', 'bob', '-n', 'nowhere', ...output], 'no namespace "nowhere"'],

@@ -39,7 +39,7 @@ step('a grant opens only so many previews of its pattern, and reaches no other n
   const peer = cluster.peer(1);
   dir = peer.dir;
   const sizes = ['domains', 'cpus', 'memory', 'storage'].map((name) => `--preview-${name}=${terms[name]}`);
-  const flags = [`--previews=${terms.pattern}`, '--max-previews=1', ...sizes, `--output=${join(dir, 'grant')}`];
+  const flags = [`--previews=${terms.pattern}`, '--max-previews=1', ...sizes, `--out=${join(dir, 'grant')}`];
   const granted = await shoalCommand('access', 'grant', 'ci', ...flags, '--kubeconfig', peer.kubeconfig);
   assert.is(granted.code, 0, granted.stderr);
   await peer.kubectlOk('create', 'namespace', 'shop-pr-manual');
@@ -92,7 +92,7 @@ step("a preview can't leave volumes behind, or store more images than its grant 
     'grant',
     'ci',
     ...flags,
-    `--output=${join(dir, 'grant')}`,
+    `--out=${join(dir, 'grant')}`,
     '--kubeconfig',
     peer.kubeconfig,
   );
