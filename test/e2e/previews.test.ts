@@ -87,15 +87,7 @@ step("a preview can't leave volumes behind, or store more images than its grant 
   const peer = cluster.peer(1);
   const flags = [`--previews=${terms.pattern}`, '--max-previews=2', '--preview-storage=64Mi'];
   rmSync(join(dir, 'grant'));
-  await shoalCommand(
-    'access',
-    'grant',
-    'ci',
-    ...flags,
-    `--out=${join(dir, 'grant')}`,
-    '--kubeconfig',
-    peer.kubeconfig,
-  );
+  await shoalCommand('access', 'grant', 'ci', ...flags, `--out=${join(dir, 'grant')}`, '--kubeconfig', peer.kubeconfig);
   const small = 'shop-pr-2';
   assert.is((await open(small)).stderr, '');
 

@@ -129,14 +129,15 @@ test('a comparison repairs the odd copy without evicting it or restarting the po
   assert.not.match(scene.events(), 'CopyOutOfSync');
 });
 
-test('without a majority a comparison overwrites nothing, and no backup is taken', () => {
+test('without a majority or a matching hash a comparison overwrites nothing, and no backup is taken', () => {
   const scene = settled();
   damage(scene, 1, -1);
   damage(scene, 2, -2);
+  damage(scene, 3, -3);
   compare(scene);
   scene.until('a dispute', () => scene.record().copies.every(({ suspect }) => suspect === 'disputed'), 20_000);
   scene.writes();
-  assert.equal(coldBlocks(scene), [-1, -2, 1]);
+  assert.equal(coldBlocks(scene), [-1, -2, -3]);
   assert.is(scene.health(), 'Degraded');
   const repository = { location: 's3:example.com/backups', password: 'secret' };
   const request = { action: 'backup', claim: 'default/data-db-0', repository, pauseMsMax: 0 };
@@ -159,7 +160,7 @@ test('damage that strikes between a comparison and its rebuild is not copied, an
   scene.healthy();
   scene.writes();
   assert.match(scene.events(), `CopySuspect: The copy on node peer-${primary}`);
-  assert.match(scene.events(), 'changed without a write');
+  assert.match(scene.events(), 'differs from the other copies or its hashes');
 });
 
 test("a copy that returns from a reboot is not overwritten with the primary's damage", () => {
@@ -167,11 +168,15 @@ test("a copy that returns from a reboot is not overwritten with the primary's da
     primary = primaryOf(scene);
   damage(scene, primary);
   scene.strike(power([othersOf(primary)[0]], 10_000));
+  scene.pass(15_000);
+  scene.healthy();
+  assert.equal(coldBlocks(scene).toSpliced(primary - 1, 1), [1, 1]);
+  compare(scene);
   scene.until('the repair', () => coldBlocks(scene).every((value) => value === 1), 60_000);
   scene.healthy();
 });
 
-test("a pod's own copy is not read while it is suspect, although no vote can repair it", () => {
+test("a pod's own copy is not read while it is suspect, and is read again once it is repaired", () => {
   const scene = settled();
   const running = scene.running();
   const own = Number(scene.record().attachment.node.at(-1));
@@ -185,16 +190,16 @@ test("a pod's own copy is not read while it is suspect, although no vote can rep
   scene.writes();
   assert.is(reader(), `peer-${own}`);
 
-  // The third copy has its say as it returns from a reboot, and is lost again before a vote can count it.
+  // The third copy has its say, and is then lost.
   const [third] = othersOf(own).filter((peer) => peer !== primaryOf(scene));
   damage(scene, own);
-  scene.strike(power([third], 10_000));
-  scene.until('the suspicion', suspicion, 60_000);
+  accepted(scene.call(1, 'POST', '/shoal/v1/volumes/compare', { volume: scene.record().metadata.name }), 200);
+  for (let ms = 0; ms < 20_000 && suspicion() === null; ms++) scene.pass(1);
   scene.strike(power([third], 30_000));
   scene.pass(200);
+  assert.is(suspicion(), 'damaged');
   assert.is.not(reader(), `peer-${own}`);
   scene.writes();
-  assert.equal([suspicion(), reader()], ['damaged', scene.record().primary]);
 
   scene.healthy(120_000);
   scene.writes();
