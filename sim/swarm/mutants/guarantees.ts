@@ -111,7 +111,7 @@ export const guaranteeMutants: readonly Mutant[] = [
     'claim-goes-in-use',
     'claims-as-told',
     'a claim is removed while a pod uses it',
-    [`${controllers}/volume/claims.ts`, 'if (isInUse(state, claim))', 'if (false)'],
+    [`${controllers}/volume/claims.ts`, '= isInUse(state, claim) ?', '= false ?'],
     calm('claimant'),
   ),
   mutant(

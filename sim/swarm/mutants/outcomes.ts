@@ -100,8 +100,8 @@ export const outcomeMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'actors/agents/volume-tasks/steps.ts',
-        find: "task.action === 'restore' && task.snapshot === null",
-        replace: "task.action === 'restore' && (task.snapshot === null || task.message !== '')",
+        find: 'if (snapshot === null) return answer(',
+        replace: "if (snapshot === null || task.message !== '') return answer(",
       },
     ],
   },
