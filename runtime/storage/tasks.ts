@@ -37,6 +37,8 @@ export interface SessionRequest {
   readonly thresholds?: Thresholds | undefined;
   /** The room that the peer holds for the neighbours of a full disk. It counts as free. */
   readonly reserve?: HeldReserve | undefined;
+  /** Only for the session of 0.11.0, which this peer starts between a rollback of the package and its own restart. */
+  readonly isInteractive?: true;
 }
 
 /** One line of a session's input: a request, the answer to `wantsPids`, or a change of what counts as free. */
@@ -72,8 +74,10 @@ export function createVolumeTasks({ dir, thresholds, pidsOf, deliver }: VolumeTa
       const findPids = (): Pids => containersToPause(call).map(pidsOf);
       const session = sessions.get(id) ?? start(id);
       sessions.set(id, session);
-      session.send({ call, pids: findPids(), thresholds, reserve: heldReserve() }, findPids, (event) =>
-        deliver({ type: 'host', port: 'volumeTasks', op, event }),
+      session.send(
+        { call, pids: findPids(), thresholds, reserve: heldReserve(), isInteractive: true },
+        findPids,
+        (event) => deliver({ type: 'host', port: 'volumeTasks', op, event }),
       );
     },
     end(id = mainSession) {
