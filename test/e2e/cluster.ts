@@ -185,7 +185,10 @@ export function clusterTests(
   let broken = '';
   suite.after(async () => {
     use.files -= 1;
-    if (use.files === 0 || broken !== '') await (await use.started?.catch(() => null))?.close();
+    if (use.files > 0 && broken === '') return;
+    const cluster = await use.started?.catch(() => null);
+    use.started = null;
+    await cluster?.close();
   });
   return (name, body, how = register) => how(name, async () => {
     if (broken !== '') throw new Error(`not tried, for "${broken}" failed`);

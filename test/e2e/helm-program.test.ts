@@ -140,7 +140,8 @@ on('a failed hook stops an upgrade, and helm rollback restores the first revisio
 });
 
 on('helm uninstall waits until the objects are gone', async (cluster) => {
-  await helmOk(cluster, 'uninstall', 'shop', '--cascade=foreground', ...waiting);
+  // Helm's watcher takes an object that it hasn't listed yet for deleted, and can then give up at once. Its polling doesn't.
+  await helmOk(cluster, 'uninstall', 'shop', '--cascade=foreground', '--wait=legacy', '--timeout=50s');
   assert.is(await kubectl(cluster, 'get', 'deployments,replicasets,services,sales,secrets', '-o', 'name'), '');
 });
 
