@@ -9,8 +9,8 @@ export interface PressurePort {
   measure(op: string, containers: readonly string[], running?: readonly RunningContainer[]): void;
   /** Kills a container's processes without the engine, if this peer may signal them. There is no reply. */
   kill?(container: string): void;
-  /** Suspends or resumes them in the same way. A signal waits until they resume, unless it is SIGKILL. */
-  suspend?(container: string, isSuspended: boolean): void;
+  /** Suspends them in the same way. They resume even if the peer dies. A signal other than SIGKILL waits until then. */
+  suspend?(container: string, forMs: number): void;
 }
 
 export interface RunningContainer {

@@ -22,6 +22,7 @@ import { createContainerMemory } from './container-memory.ts';
 import { readMemoryInfo } from './memory-info.ts';
 import { send } from './proc.ts';
 import { spaceAt } from './reserve-size.ts';
+import { suspendProcesses } from './suspend.ts';
 
 /** Where a container runtime keeps its data, and how much of it belongs to each container. */
 export interface RuntimeStorage {
@@ -246,11 +247,12 @@ export function createPressure(options: PressureOptions): PressurePort {
     return supply !== undefined && supply.available < supply.threshold;
   }
 
-  function signal(container: string, name: NodeJS.Signals): void {
+  function findProcesses(container: string): readonly number[] {
     try {
-      for (const pid of options.processesOf?.(container) ?? []) send(pid, name);
+      return options.processesOf?.(container) ?? [];
     } catch {
       // /proc can't be read. The engine has been asked to stop the container too.
+      return [];
     }
   }
 
@@ -259,8 +261,10 @@ export function createPressure(options: PressureOptions): PressurePort {
       const reading = running === undefined ? read(containers) : readNode(containers, running);
       void reading.then((event) => deliver({ type: 'host', port: 'pressure', op, event }));
     },
-    kill: (container) => signal(container, 'SIGKILL'),
-    suspend: (container, isSuspended) => signal(container, isSuspended ? 'SIGSTOP' : 'SIGCONT'),
+    kill(container) {
+      for (const pid of findProcesses(container)) send(pid, 'SIGKILL');
+    },
+    suspend: (container, forMs) => suspendProcesses(findProcesses(container), forMs),
   };
 }
 

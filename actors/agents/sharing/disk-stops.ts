@@ -34,8 +34,8 @@ interface Ending {
   readonly unit: SpaceUnit;
   readonly containers: readonly string[];
   readonly suspendedUntilMs: number;
-  /** It is killed if less than this is free. Null while it is suspended. */
-  killLine: number | null;
+  /** Once it has resumed, it is killed if less than this is free. */
+  killLine: number;
 }
 
 export function createWriterStops(
@@ -72,9 +72,10 @@ export function createWriterStops(
 
   function suspend(facts: PodContext, unit: SpaceUnit): void {
     const containers = runningIn(facts).map(({ id }) => id);
-    for (const id of containers) pressure?.suspend?.(id, true);
-    const suspendedUntilMs = services.nowMs() + Math.min(sharingLimits.suspendMs, graceMs(facts.pod) / 2);
-    endings.set(facts.pod.metadata.uid, { unit, containers, suspendedUntilMs, killLine: null });
+    const forMs = Math.min(sharingLimits.suspendMs, graceMs(facts.pod) / 2);
+    for (const id of containers) pressure?.suspend?.(id, forMs);
+    const suspendedUntilMs = services.nowMs() + forMs;
+    endings.set(facts.pod.metadata.uid, { unit, containers, suspendedUntilMs, killLine: 0 });
   }
 
   function evict({ pod }: PodContext, growth: number, unit: SpaceUnit): void {
@@ -96,9 +97,7 @@ export function createWriterStops(
       isFull(unit, space) && services.nowMs() >= ending.suspendedUntilMs + sharingLimits.reserveReleaseMs;
     if (facts === undefined || runningIn(facts).length === 0) {
       endings.delete(uid);
-    } else if (ending.killLine === null) {
-      if (services.nowMs() < ending.suspendedUntilMs) return;
-      for (const id of containers) pressure?.suspend?.(id, false);
+    } else if (services.nowMs() < ending.suspendedUntilMs) {
       ending.killLine = free / 2;
     } else if (free < ending.killLine || isOverdue) {
       for (const id of containers) pressure?.kill?.(id);

@@ -60,6 +60,31 @@ test("a container's processes can be killed directly, without the container engi
   assert.equal(await once(child, 'exit'), [null, 'SIGKILL']);
 });
 
+onLinux('a suspended container resumes and gets its stop signal, even if the peer dies meanwhile', async () => {
+  const container = childProcess.spawn('sh', ['-c', 'trap "exit 7" TERM; echo; read _']);
+  await once(container.stdout, 'data');
+  const program = `
+    import { readFileSync } from 'node:fs';
+    import { createPressure } from '${import.meta.resolve('../../../../runtime/host/pressure.ts')}';
+    const kill = process.kill.bind(process);
+    // The peer's whole process group dies as soon as the container has stopped.
+    process.kill = (pid, signal) => {
+      kill(pid, signal);
+      while (!readFileSync('/proc/' + pid + '/stat', 'utf8').includes(') T '));
+      kill(pid, 'SIGTERM');
+      kill(0, 'SIGKILL');
+    };
+    createPressure({ dir: '/', processesOf: () => [${container.pid}] }).suspend('db', 10);`;
+  try {
+    const peer = childProcess.spawn(process.execPath, ['--input-type=module', '-e', program], { detached: true });
+    assert.equal(await once(peer, 'exit'), [null, 'SIGKILL']);
+    await until('the container to end', () => container.exitCode !== null);
+    assert.is(container.exitCode, 7);
+  } finally {
+    container.kill('SIGKILL');
+  }
+});
+
 test('a second watchdog is not launched until the start of the first has timed out', async () => {
   let seconds = 0;
   const launches = [];

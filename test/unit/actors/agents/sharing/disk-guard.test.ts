@@ -13,18 +13,19 @@ function startDisk(...namespaces) {
   const disk = { freeMib: 4_000, leastMib: Infinity, reserve: { bytes: 0, inodes: 0 }, fileMib: {} };
   Object.assign(disk, { writtenMib: {}, folderMib: 0, listings: 0, watches: 0, walked: new Set() });
   // The shop commits all the time, without growing.
-  Object.assign(disk, { rewriting: ['shop'], suspended: new Set(), killed: [], failedWrites: 0 });
+  Object.assign(disk, { rewriting: ['shop'], suspendedUntilMs: new Map(), killed: [], failedWrites: 0 });
   const freeBytes = () => disk.freeMib * mib - disk.reserve.bytes;
   const runningContainers = () => node.world.host.inspect().containers.filter(({ state }) => state === 'running');
   const runningNamespaces = () => new Map(runningContainers().map(({ id, pod }) => [id, pod.namespace]));
   const containerOf = (name) => runningContainers().find(({ pod }) => pod.namespace === name)?.id;
   const isRunning = (name) => containerOf(name) !== undefined;
-  const mayWrite = (name) => isRunning(name) && ![...disk.suspended, ...disk.killed].includes(containerOf(name));
+  const isSuspended = (name) => node.world.nowMs() < (disk.suspendedUntilMs.get(containerOf(name)) ?? 0);
+  const mayWrite = (name) => isRunning(name) && !isSuspended(name) && !disk.killed.includes(containerOf(name));
   const fileOf = (name) => ({ container: containerOf(name), id: name, bytes: disk.fileMib[name] * mib });
   const node = startNode((reply) => ({
     pressure: {
       measure() {},
-      suspend: (id, isSuspended) => disk.suspended[isSuspended ? 'add' : 'delete'](id),
+      suspend: (id, forMs) => disk.suspendedUntilMs.set(id, node.world.nowMs() + forMs),
       kill: (id) => disk.killed.push(id),
     },
     volumes: { skipsEtcFiles: true, call: (op) => reply(op, { ok: true, path: '/media', pods: [] }) },
@@ -108,7 +109,7 @@ function startDisk(...namespaces) {
     const containers = [{ name: 'main', image: 'app:1', volumeMounts: [{ name: 'm', mountPath: '/m' }] }];
     node.addPod(name, 'db', { containers, volumes: [{ name: 'm', hostPath: { path: '/var/lib/media/' } }] });
   }
-  return { ...node, disk, write, writeUntil, addFolderUser, addStubborn, isRunning };
+  return { ...node, disk, write, writeUntil, addFolderUser, addStubborn, isRunning, isSuspended };
 }
 
 const running = 'db Running Ready main=running';
@@ -195,14 +196,14 @@ test('a writer that takes all it can at each restart leaves its neighbours some 
 });
 
 test('a program gets its signal at once and its whole grace period, unless it goes on filling the disk', () => {
-  const { write, disk, line, world, addStubborn, isRunning } = startDisk('shop');
+  const { write, disk, line, world, addStubborn, isRunning, isSuspended } = startDisk('shop');
   addStubborn('slow', { lifecycle: { preStop: { sleep: { seconds: 5 } } } });
-  write({ slow: 100 }, 60, () => disk.suspended.size > 0);
+  write({ slow: 100 }, 60, () => isSuspended('slow'));
   write({}, 0.2);
   assert.match(stopCalls(world).join(), /grace 30s$/);
   // It writes a last checkpoint.
   write({ slow: 1 }, 28);
-  assert.equal([isRunning('slow'), disk.suspended.size, disk.killed], [true, 0, []]);
+  assert.equal([isRunning('slow'), isSuspended('slow'), disk.killed], [true, false, []]);
   write({}, 10);
   assert.is(line('slow', 'db'), `${running}(1)`);
 });
