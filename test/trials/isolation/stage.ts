@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { traefikImage } from '../../../runtime/admin/ingress/images.ts';
 import { until } from '../../e2e/cluster.ts';
 import { patienceMs, shoalCommand } from '../../e2e/host-cluster.ts';
 import { makeTraefik } from '../acme/traefik.ts';
@@ -31,6 +32,9 @@ export async function openStage(previous) {
     for (const each of machines.slice(1))
       await each.start([...oldCommand, 'join', `${shared.ip}:7443`, '--token', token, ...peerFlags(each)]);
     await allReady();
+    // The previous release may ask for another version of Traefik.
+    const [, oldImage] = /image: (\S+)/.exec(await type(oldCommand, ['ingress', 'enable', '--print']));
+    for (const each of machines) await each.ok(['docker', 'tag', traefikImage, oldImage]);
     await type(oldCommand, ['ingress', 'enable']);
     for (const project of ['site', 'careless'])
       await type(oldCommand, ['deploy', '-f', here(`${project}.yaml`), '--yes']);
