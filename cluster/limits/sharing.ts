@@ -15,6 +15,12 @@ export const sharingLimits = {
   /** A stopped writer restarts after this pause, which doubles with each stop of its namespace within `reportMs`. */
   holdMsMin: 20_000,
   holdMsMax: 600_000,
+  /**
+   * If a restart made no room, the pause also doubles for each 64th of the reserve that it cost, up to a year. So a
+   * writer that has kept a third of the reserve has had its last restart for that long.
+   */
+  holdDoublingsPerReserve: 64,
+  runawayHoldMsMax: 365 * 86_400_000,
   /** The writers are measured whenever the disk has lost this share of its free space. */
   sampleShare: 1 / 8,
   samplesMax: 64,
@@ -36,6 +42,9 @@ export const sharingLimits = {
   listedFileBytesMin: 2 ** 20,
   /** A writer is suspended for this long when it is stopped, because the engine is slow to send its stop signal. */
   suspendMs: 2_000,
+  /** It is killed if it then takes this share of the free space. The second applies if its last restart made no room. */
+  endingShare: 1 / 2,
+  runawayEndingShare: 1 / 8,
 
   /** The reserve for the neighbours is this share of the disk's bytes, and the threshold of inodes, up to these amounts. */
   reserveShare: 0.02,

@@ -125,6 +125,8 @@ export function createDiskGuard(
     // The pause lets the node find a writer that has filled the disk in one step.
     if (fullSinceMs < Infinity)
       return services.nowMs() - fullSinceMs < sharingLimits.reserveReleaseMs ? 'keep' : 'release';
+    // After a long pause, a restarted writer doesn't count as writing until it is too late.
+    if (tenants().some(({ pod }) => stops.wasStopped(pod.metadata.uid))) return 'keep';
     return writingNamespaces().size > 1 ? 'keep' : 'release';
   }
 

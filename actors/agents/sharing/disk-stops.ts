@@ -5,13 +5,14 @@
 
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import type { ReachedLimit } from '../../../cluster/objects/records/nodes/reached-limits.ts';
-import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
+import { durationText, mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import type { DiskSpace, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { PodContext, Trouble } from '../pod/context.ts';
 import { graceMs } from '../pod/facts.ts';
 import { runningIn } from '../pressure/memory-tracker.ts';
 import type { Culprit } from './disk-growth.ts';
+import { createPauses, unitOf } from './disk-pauses.ts';
 import { isFull } from './disk-reserve.ts';
 import type { SharingParts } from './parts.ts';
 import { isHeld } from './reports.ts';
@@ -46,6 +47,7 @@ export function createWriterStops(
 ): WriterStops {
   const { pressure } = host.ports;
   const endings = new Map<string, Ending>();
+  const pauses = createPauses(reports.all);
   const holds = (): ReachedLimit[] => reports.all().filter(isHeld);
 
   function stop(pods: readonly PodContext[], { growth, isEphemeral }: Culprit, unit: SpaceUnit): void {
@@ -63,7 +65,7 @@ export function createWriterStops(
         reports.add(report);
         evict(facts, growth, unit);
       } else {
-        reports.add({ ...report, pauseMs: nextPauseMs(own), isHeld: true });
+        reports.add({ ...report, pauseMs: pauses.next(namespace, unit, own), isHeld: true });
         parts.recorder.event(pod, 'Warning', 'FillingDisk', holdOf(uid)?.message ?? '');
         parts.pods.get(uid)?.hold(holdOf(uid));
       }
@@ -96,34 +98,48 @@ export function createWriterStops(
     const isOverdue =
       isFull(unit, space) && services.nowMs() >= ending.suspendedUntilMs + sharingLimits.reserveReleaseMs;
     if (facts === undefined || runningIn(facts).length === 0) {
-      endings.delete(uid);
+      finishEnding(uid, space);
     } else if (services.nowMs() < ending.suspendedUntilMs) {
-      ending.killLine = free / 2;
+      const { endingShare, runawayEndingShare } = sharingLimits;
+      const isRunaway = pauses.isRunaway(facts.pod.metadata.namespace ?? '', unit);
+      ending.killLine = free * (1 - (isRunaway ? runawayEndingShare : endingShare));
     } else if (free < ending.killLine || isOverdue) {
       for (const id of containers) pressure?.kill?.(id);
       // The engine is slow to report an exit on a full disk.
-      endings.delete(uid);
+      finishEnding(uid, space);
     }
+  }
+
+  function finishEnding(uid: string, space: DiskSpace): void {
+    endings.delete(uid);
+    const hold = holds().find((each) => each.uid === uid);
+    if (hold === undefined) return;
+    const pauseMs = pauses.final(hold, space);
+    if (pauseMs === hold.pauseMs) return;
+    reports.add({ ...hold, pauseMs });
+    parts.pods.get(uid)?.hold(holdOf(uid));
   }
 
   function advance(space: DiskSpace): ReadonlySet<SpaceUnit> {
     for (const [uid, ending] of endings) advanceEnding(uid, ending, space);
     const restarted = new Set<SpaceUnit>();
     for (const hold of holds()) {
-      const isDue = Math.abs(services.wallMs() - hold.atMs) >= (hold.pauseMs ?? 0) && !endings.has(hold.uid);
+      const isDue = pauses.isOver(hold, space, services.wallMs()) && !endings.has(hold.uid);
       if (!isDue && parts.mayRun(hold.uid)) continue;
       reports.add({ ...hold, isHeld: undefined });
       parts.pods.get(hold.uid)?.hold(undefined);
-      if (isDue) restarted.add(hold.resource === 'inodes' ? 'inodes' : 'bytes');
+      if (isDue) restarted.add(unitOf(hold));
     }
+    pauses.observe(space);
     return restarted;
   }
 
   function holdOf(uid: string): Trouble | undefined {
     const hold = holds().find((each) => each.uid === uid);
     if (hold === undefined) return undefined;
-    const seconds = (hold.pauseMs ?? 0) / 1000;
-    const message = `The pod was filling a disk that other namespaces write to. It restarts after ${seconds} s.`;
+    const message =
+      'The pod was filling a disk that other namespaces write to. ' +
+      `It restarts after ${durationText(hold.pauseMs ?? 0)}, or once room is made.`;
     return { reason: waitingForDiskSpace, message };
   }
 
@@ -141,8 +157,3 @@ export function createWriterStops(
 }
 
 const waitingForDiskSpace = 'WaitingForDiskSpace';
-
-function nextPauseMs(earlier: readonly ReachedLimit[]): number {
-  const doubled = earlier.map(({ pauseMs = 0 }) => 2 * pauseMs);
-  return Math.min(sharingLimits.holdMsMax, Math.max(sharingLimits.holdMsMin, ...doubled));
-}

@@ -7,7 +7,7 @@ import { ioCostErrorAnnotation, reachedLimitsOn } from '../../../../cluster/obje
 import type { ReachedLimit } from '../../../../cluster/objects/records/nodes/reached-limits.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
-import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
+import { durationText, mebibytes } from '../../../../cluster/objects/values/amounts.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Problem } from '../../../peer/status.ts';
@@ -70,7 +70,7 @@ function diskMessage(limit: ReachedLimit, node: string, all: readonly LimitOnNod
   );
   const next =
     isHeld === true
-      ? `It restarts after a pause of ${(pauseMs ?? 0) / 1000} s, and is stopped again if it keeps growing.`
+      ? `It restarts after a pause of ${durationText(pauseMs ?? 0)}, or once room is made, and is stopped again if it keeps growing.`
       : 'It, or its replacement, may run again.';
   // The project's own people read this, so it doesn't name the other.
   if (larger !== undefined && pauseMs !== undefined) {

@@ -4,6 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pressureRejection } from '../../../../../actors/agents/pressure/conditions.ts';
 import { culpritOf } from '../../../../../actors/agents/sharing/disk-growth.ts';
+import { resources } from '../../../../../cluster/objects/objects.ts';
+import { reachedLimitsOn } from '../../../../../cluster/objects/records/nodes/reached-limits.ts';
+import { list } from '../../../../../cluster/state/query.ts';
 import { startNode } from './node.ts';
 
 const mib = 2 ** 20;
@@ -170,19 +173,73 @@ test('a stopped pod restarts although no room was made, and stays up while it cl
   assert.equal(problems(), []);
 });
 
-test('a pod that grows again is stopped again, for twice as long, even across restarts of the peer', () => {
-  const { writeUntil, disk, problems, world } = startDisk('shop', 'logs');
-  for (const seconds of [20, 40, 80]) {
-    writeUntil('logs', waiting, { logs: 20 });
-    const stoppedAtMs = world.nowMs();
-    world.killPeer();
-    world.startPeer();
-    assert.match(problems()[0].message, new RegExp(`had just taken 3\\d{3}Mi.*a pause of ${seconds} s`));
-    writeUntil('logs', 'main=running', {});
-    assert.is(Math.round((world.nowMs() - stoppedAtMs) / 10_000) * 10, seconds);
+const pauseOf = (node) => /a pause of ([^,]+),/.exec(node.problems()[0].message)?.[1];
+
+/** Skips time with the peer down, because the guard reads the disk ten times a second. */
+function skip(world, ms) {
+  world.killPeer();
+  world.run(ms);
+  world.startPeer();
+}
+
+test('a pod that cleans up at each start and then grows again is stopped for twice as long, up to 10 minutes', () => {
+  const node = startDisk('shop', 'query');
+  const pauses = [];
+  for (let stops = 0; stops < 7; stops++) {
+    node.writeUntil('query', waiting, { query: 100 });
+    pauses.push(pauseOf(node));
+    skip(node.world, 600_000);
+    node.writeUntil('query', 'main=running', {});
+    node.write({ query: -5_000 }, 0.1);
+    node.write({}, 1);
   }
-  assert.is(disk.failedWrites, 0);
-  assert.ok(disk.freeMib > 80, `${disk.freeMib} MiB are left`);
+  assert.equal(pauses, ['20 s', '40 s', '80 s', '3 min', '5 min', '10 min', '10 min']);
+});
+
+for (const [rate, isStubborn, leftMibMin] of [
+  [2.5, false, 100],
+  [20, false, 100],
+  [200, false, 100],
+  [20, true, 50],
+  [5_000, false, 50],
+]) {
+  const kind = isStubborn ? ' or heeds its signal' : '';
+  test(`a writer of ${rate} MiB/s that never stops${kind} leaves its neighbours room for half a year`, () => {
+    const node = startDisk('shop', ...(isStubborn ? [] : ['logs']));
+    const { write, writeUntil, disk, world } = node;
+    if (isStubborn) node.addStubborn('logs');
+    write({ logs: 500 }, 7.5);
+    writeUntil('logs', waiting, { logs: Math.min(100, rate) });
+    let restarts = 0;
+    for (; ; restarts++) {
+      write({}, 1);
+      const [{ pauseMs }] = reachedLimitsOn(list(world.state, resources.nodes)[0]);
+      if (world.nowMs() + pauseMs > 180 * 86_400_000) break;
+      skip(world, pauseMs - 10_000);
+      writeUntil('logs', 'main=running', {});
+      write({}, 1);
+      writeUntil('logs', waiting, { logs: rate });
+    }
+    assert.ok(restarts > 0, 'it gets its chance to clean up');
+    assert.ok(disk.freeMib >= leftMibMin, `${disk.freeMib} MiB are left after ${restarts} restarts`);
+  });
+}
+
+test('a long pause ends when room is made, and the next is short again', () => {
+  const node = startDisk('shop', 'logs');
+  const { write, writeUntil, line } = node;
+  writeUntil('logs', waiting, { logs: 100 });
+  writeUntil('logs', 'main=running', {});
+  writeUntil('logs', waiting, { logs: 100 });
+  write({}, 60);
+  assert.match(pauseOf(node), / [hd]$/);
+  assert.is(line('logs', 'db'), `${stopped}(1)`);
+  write({ host: -5_000 }, 0.1);
+  write({}, 3);
+  assert.is(line('logs', 'db'), `${running}(2)`);
+  writeUntil('logs', waiting, { logs: 100 });
+  write({}, 3);
+  assert.is(pauseOf(node), '10 min');
 });
 
 test('a writer that takes all it can at each restart leaves its neighbours some room each time', () => {
