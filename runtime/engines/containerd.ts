@@ -12,7 +12,8 @@ import { engineFiles } from './containerd/engine-files.ts';
 import { ExecProcesses } from './containerd/exec-processes.ts';
 import { beginFlow } from './containerd/flows.ts';
 import { containerdImageDisk } from './containerd/image-disk.ts';
-import { containerdImages, imageVolumes, inspectImage } from './containerd/images.ts';
+import { imageVolumesText, inspectedImageText } from './images/inspected-image.ts';
+import { containerdImages, describeImage } from './containerd/images.ts';
 import { LogFiles } from './containerd/log-files.ts';
 import { Sandboxes } from './containerd/sandboxes.ts';
 import type { SandboxOptions } from './containerd/sandboxes.ts';
@@ -74,11 +75,14 @@ export function createContainerdRuntime(options: ContainerdOptions): ContainerdR
       case 'pull':
         if (call.spare !== undefined) await sandboxes.fetchImage();
         return ofPods.pull(call, signal);
-      case 'image':
+      case 'image': {
         if (call.spare !== undefined && !(await sandboxes.hasImage())) return { value: '' };
-        return { value: await (call.inspect ? inspectImage(cri, ofPods.local(call.image)) : ofPods.find(call)) };
+        if (!call.inspect) return { value: await ofPods.find(call) };
+        const local = ofPods.local(call.image);
+        return { value: inspectedImageText(local, await describeImage(cri, local.name)) };
+      }
       case 'image-volumes':
-        return { value: await imageVolumes(cri, ofPods.local(call.image)) };
+        return { value: imageVolumesText(await describeImage(cri, ofPods.local(call.image).name)) };
       case 'written-files':
         return { value: await writtenFiles(await containers.pidOf(call.id), call) };
       case 'list-images':

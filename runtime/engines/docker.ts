@@ -18,7 +18,8 @@ import { createDockerFlows } from './docker/flows.ts';
 import { createOrAdopt, ignoring, startIfStopped } from './docker/idempotent.ts';
 import { dockerImageDisk } from './docker/image-disk.ts';
 import { DamagedImage } from './images/damaged-image.ts';
-import { dockerImages, imageVolumes, inspectImage, repoDigestsOf } from './docker/images.ts';
+import { imageVolumesText, inspectedImageText } from './images/inspected-image.ts';
+import { dockerImages, describeImage, repoDigestsOf } from './docker/images.ts';
 import { hostnameMounts, removeHostnameFile } from './docker/hostname-file.ts';
 import { openDockerLog } from './docker/logs.ts';
 import { confinement } from './docker/confinement.ts';
@@ -146,8 +147,12 @@ async function perform(machine: Machine, call: RuntimeCall, signal?: AbortSignal
   const { docker } = machine;
   switch (call.call) {
     case 'pull': return machine.images.pull(call, signal);
-    case 'image': return { value: await (call.inspect ? inspectImage(docker, machine.images.local(call.image)) : machine.images.find(call)) };
-    case 'image-volumes': return { value: await imageVolumes(docker, machine.images.local(call.image)) };
+    case 'image': {
+      if (!call.inspect) return { value: await machine.images.find(call) };
+      const local = machine.images.local(call.image);
+      return { value: inspectedImageText(local, await describeImage(docker, local.name)) };
+    }
+    case 'image-volumes': return { value: imageVolumesText(await describeImage(docker, machine.images.local(call.image).name)) };
     case 'written-files': return { value: await writtenFiles((await docker.getContainer(call.id).inspect()).State.Pid, call) };
     case 'create-sandbox': return createSandbox(machine, call.sandbox);
     case 'create-container': return createContainer(machine, call.container);

@@ -176,7 +176,7 @@ function createEngine(options: ProcessRuntimeOptions, deliver: (event: Container
     if (writingCalls.has(call.call)) await writable();
     if (isReleased) throw new RuntimeError('RuntimeUnavailable', 'the runtime is closed');
     switch (call.call) {
-      case 'image': return { value: call.inspect ? inspectedImageText({ name: call.image }, {}, []) : imageId(call.image, builtins) };
+      case 'image': return { value: call.inspect ? inspectedImageText({ name: call.image }, { config: {}, repoDigests: [] }) : imageId(call.image, builtins) };
       case 'pull': {
         const value = imageId(call.image, builtins);
         if (value === '') throw new RuntimeError('ErrImagePull', refusal(call.image, builtins), false);

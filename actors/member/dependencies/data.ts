@@ -14,6 +14,7 @@ import {
 } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
+import { isOfProject } from '../../../cluster/objects/records/projects/project-runs.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -86,11 +87,12 @@ const isSuperseded = (volume: PersistentVolume, claim: PersistentVolumeClaim | n
   claim !== null && claim.metadata.creationTimestamp <= volume.metadata.creationTimestamp;
 
 /** Whether its author named the class, as opposed to getting the default. */
-function isLocalByChoice(state: State, { metadata }: PersistentVolumeClaim): boolean {
+function isLocalByChoice(state: State, claim: PersistentVolumeClaim): boolean {
+  const { metadata } = claim;
   const stated = metadata.annotations?.[singleCopyAnnotation];
   if (stated !== undefined) return stated === 'true';
   // `shoal deploy` repeats whichever class the claim has got, and states a choice with the annotation.
-  if (metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal-deploy') return false;
+  if (isOfProject(claim)) return false;
   if (metadata.managedFields?.some((entry) => at(entry, 'fieldsV1.f:spec.f:storageClassName') !== undefined))
     return true;
   // The replicas of a StatefulSet are presumed to copy their data themselves.

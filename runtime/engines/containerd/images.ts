@@ -11,13 +11,12 @@ import { isMissingProgram } from '../../host/missing-program.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
-import type { EngineImages, LocalImage } from '../images/pod-images.ts';
+import type { EngineImages } from '../images/pod-images.ts';
 import { criNamespace, settles } from './client.ts';
 import type { CriClient } from './client.ts';
 import type { Image } from './messages.ts';
-import { inspectedImageText } from '../images/inspected-image.ts';
+import type { ImageDescription } from '../images/inspected-image.ts';
 import { at } from '../../../cluster/objects/fields.ts';
-import { imageConfigOf } from '../../../cluster/objects/records/images/image-config.ts';
 
 export function containerdImages(cri: CriClient): EngineImages {
   return {
@@ -88,16 +87,10 @@ export async function findImage(cri: CriClient, name: string): Promise<Image | n
 }
 
 /** CRI leaves out Docker's health check, so the configuration comes from the content store, where its digest is the id. */
-export async function inspectImage(cri: CriClient, local: LocalImage): Promise<string> {
-  const image = await findImage(cri, local.name);
-  if (image === null) throw new Error(`No such image: ${local.name}`);
-  return inspectedImageText(local, at(await readConfig(cri, image.id, local.name), 'config'), image.repoDigests);
-}
-
-export async function imageVolumes(cri: CriClient, { name }: LocalImage): Promise<string> {
+export async function describeImage(cri: CriClient, name: string): Promise<ImageDescription> {
   const image = await findImage(cri, name);
   if (image === null) throw new Error(`No such image: ${name}`);
-  return JSON.stringify(imageConfigOf(at(await readConfig(cri, image.id, name), 'config')).volumes);
+  return { config: at(await readConfig(cri, image.id, name), 'config'), repoDigests: image.repoDigests };
 }
 
 export async function readConfig(cri: CriClient, id: string, name: string = id): Promise<unknown> {

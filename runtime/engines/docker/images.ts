@@ -12,9 +12,8 @@ import { messageOf, statusOf } from '../shared/errors.ts';
 import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
 import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { ignoring } from './idempotent.ts';
-import type { EngineImages, LocalImage } from '../images/pod-images.ts';
-import { inspectedImageText } from '../images/inspected-image.ts';
-import { imageConfigOf } from '../../../cluster/objects/records/images/image-config.ts';
+import type { EngineImages } from '../images/pod-images.ts';
+import type { ImageDescription } from '../images/inspected-image.ts';
 
 export function dockerImages(docker: Dockerode): EngineImages {
   return {
@@ -63,13 +62,9 @@ export const imageId = async (docker: Dockerode, image: string): Promise<string>
 export const repoDigestsOf = async (docker: Dockerode, image: string): Promise<readonly string[]> =>
   (await inspect(docker, image))?.RepoDigests ?? [];
 
-export async function inspectImage(docker: Dockerode, image: LocalImage): Promise<string> {
-  const { Config, RepoDigests } = await docker.getImage(image.name).inspect();
-  return inspectedImageText(image, Config, RepoDigests ?? []);
-}
-
-export async function imageVolumes(docker: Dockerode, image: LocalImage): Promise<string> {
-  return JSON.stringify(imageConfigOf((await docker.getImage(image.name).inspect()).Config).volumes);
+export async function describeImage(docker: Dockerode, name: string): Promise<ImageDescription> {
+  const { Config, RepoDigests } = await docker.getImage(name).inspect();
+  return { config: Config, repoDigests: RepoDigests ?? [] };
 }
 
 /** Returns the image's id. */
