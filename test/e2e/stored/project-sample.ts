@@ -66,7 +66,7 @@ function peerFlags(name, number) {
   return ['--name', name, ...address, '--api-port', String(32442 + number), '--runtime', 'docker'];
 }
 
-async function fillCluster(peers, shoal) {
+export async function fillCluster(peers, shoal) {
   await peers.start('member', ['start', ...peerFlags('member', 1)]);
   const token = await until('a token', () => peers.shoal('member', 'token', 'create', '--worker'), patienceMs);
   await peers.start('worker', ['join', '127.0.0.1:33443', '--token', token, ...peerFlags('worker', 2)]);

@@ -41,7 +41,8 @@ export async function withPeers({ docker = false, shoal = shoalCommand }, body) 
   }
 }
 
-function peersOn(host, shoal) {
+function peersOn(host, firstCommand) {
+  let shoal = firstCommand;
   const dir = join(host.dir, 'sample');
   const children = new Map();
   mkdirSync(dir);
@@ -59,6 +60,10 @@ function peersOn(host, shoal) {
     host,
     dir,
     stop,
+    /** From now on, peers and commands are of another release. */
+    useCommand(command) {
+      shoal = command;
+    },
     async start(name, args = ['start']) {
       const offset = log(name).length;
       const child = host.spawn([...shoal, ...args, '--dir', join(dir, name)], logFile(name));
