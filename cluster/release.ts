@@ -47,6 +47,9 @@ export const assumedLevel = thisRelease.minLevel;
 
 export const finishUpgradeHint = 'upgrade every member, then run `shoal upgrade finish`';
 
+/** A member tells the cluster's level here, to anyone with credentials. Releases before 0.12.0 lack the route. */
+export const levelPath = '/shoal/v1/level';
+
 /** Why a peer that supports `range` can't be in a cluster at `level`, or null if it can. */
 export function levelMismatch({ minLevel, maxLevel }: LevelRange, level: number): string | null {
   if (level > maxLevel) {

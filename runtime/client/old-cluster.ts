@@ -2,7 +2,7 @@
 // Reading such a cluster is allowed, so that its owner can see what to upgrade.
 
 import { at, numberAt } from '../../cluster/objects/fields.ts';
-import { assumedLevel, featureLevels, previousRelease } from '../../cluster/release.ts';
+import { assumedLevel, featureLevels, levelPath, previousRelease } from '../../cluster/release.ts';
 import type { HttpRequest, HttpResponse } from '../../sdk/environment.ts';
 
 export class OldCluster extends Error {}
@@ -31,8 +31,13 @@ export function createLevelCheck(): LevelCheck {
   };
 }
 
-/** Undefined if the cluster doesn't tell this user. The status needs no quorum, but a colleague may not read it. */
 async function readLevel(read: Read, writtenPath: string): Promise<number | undefined> {
+  const { status, body } = await read(levelPath);
+  return status === 200 ? numberAt(JSON.parse(body), 'level') : readLevelOfOlderMember(read, writtenPath);
+}
+
+/** Undefined if the member doesn't tell this user. The status needs no quorum, but a colleague may not read it. */
+async function readLevelOfOlderMember(read: Read, writtenPath: string): Promise<number | undefined> {
   const status = await read('/shoal/v1/status');
   if (status.status === 200) return levelInStatus(JSON.parse(status.body));
   const namespace = /\/namespaces\/([^/?]+)/.exec(writtenPath)?.[1];

@@ -17,7 +17,7 @@ import { until } from '../until.ts';
 import { say } from './guestbook/stage.ts';
 import { runTrial } from './runner/trial.ts';
 
-const installCheck = join(import.meta.dirname, '../../tools/release/preinst-check.ts');
+const installCheck = join(import.meta.dirname, '../../tools/preinst/main.ts');
 const checkouts = process.argv.slice(2).map((path) => resolve(path));
 assert.ok(checkouts.length > 0, 'name a checkout of an earlier release');
 

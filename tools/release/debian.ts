@@ -2,8 +2,7 @@
 
 import { chmodSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { assumedLevel } from '../../cluster/release.ts';
-import { oldClusterRefusal } from '../../runtime/admin/service/upgradable.ts';
+import { buildSync } from 'esbuild';
 import type { Architecture } from './node-binary.ts';
 import { sourceDate } from './programs.ts';
 import { licensesFile } from './tree.ts';
@@ -44,9 +43,18 @@ export async function writeDebianPackage({ tree, arch, version, root, file }: De
 }
 
 export const maintainerScript = (name: string): string =>
-  readFileSync(join(import.meta.dirname, 'debian-scripts', name), 'utf8')
-    .replace('@ASSUMED_LEVEL@', String(assumedLevel))
-    .replace('@REFUSAL@', () => oldClusterRefusal('$level'));
+  readFileSync(join(import.meta.dirname, 'debian-scripts', name), 'utf8').replace('@CHECK@', bundledCheck);
+
+/** The oldest packages have Node 24. */
+function bundledCheck(): string {
+  const options = { bundle: true, platform: 'node', format: 'esm', target: 'node24', write: false } as const;
+  const { outputFiles } = buildSync({
+    ...options,
+    absWorkingDir: import.meta.dirname,
+    entryPoints: ['../preinst/main.ts'],
+  });
+  return outputFiles.map(({ text }) => text).join('');
+}
 
 /** A package is an ar archive; see deb(5). A header has the name, time, owner, group, mode and size. */
 function member(name: string, data: Buffer): Buffer[] {

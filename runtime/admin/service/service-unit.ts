@@ -1,5 +1,6 @@
 // The systemd unit that `shoal install` writes, and where the service keeps its files.
 
+import { thisRelease } from '../../../cluster/release.ts';
 import { allocatorSettings } from '../../host/allocator.ts';
 import { vpnUnits } from '../../host/vpn-units.ts';
 
@@ -54,6 +55,7 @@ After=${mountUnitOf(`${dir}/volumes`)}
 AssertPathExists=${dir}/settings.json
 StartLimitIntervalSec=0
 X-DataDirectory=${dir}
+X-Release=${thisRelease.version}
 
 [Service]
 Type=exec
@@ -86,6 +88,9 @@ WantedBy=multi-user.target
 
 /** The data directory in a systemd unit. Null if `shoal install` didn't write this unit. */
 export const dataDirectoryOf = (unit: string): string | null => /^X-DataDirectory=(.+)$/m.exec(unit)?.[1] ?? null;
+
+/** The release whose `shoal install` wrote a unit. Null for releases before 0.12.0. */
+export const releaseOfUnit = (unit: string): string | null => /^X-Release=(.+)$/m.exec(unit)?.[1] ?? null;
 
 const inherited = 'DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS_VERIFY)|HTTPS?_PROXY|https?_proxy|NO_PROXY|no_proxy';
 

@@ -1,27 +1,49 @@
 // Keeps this release away from a cluster that still runs below the assumed feature level. A lone new peer could renew no
 // lease there, so its fenced pods would stop. The level decides and not the version, because an upgrade may be held.
 
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { assumedLevel, previousRelease, thisRelease } from '../../../cluster/release.ts';
 import { levelInStatus, OldCluster } from '../../client/old-cluster.ts';
-import { openClient } from '../../client/requests.ts';
-import { readSettings } from '../../peer/settings.ts';
+import { workerKubeconfig } from '../../host/data-layout.ts';
+import { runningPeer } from '../../host/pid.ts';
+import { askMemberLevels } from './member-levels.ts';
+import { releaseOfUnit } from './service-unit.ts';
 
 /** `status` is null if no member answers. Then all may have been stopped, and this release opens their data. */
 export function refuseOldCluster(status: object | null): void {
   const level = status === null ? undefined : levelInStatus(status);
-  if (level !== undefined && level < assumedLevel) throw new OldCluster(oldClusterRefusal(String(level)));
+  if (level !== undefined && level < assumedLevel) throw new OldCluster(oldClusterRefusal(level));
 }
 
-/** Asks the member in `dir`, or the other members if it is stopped. A worker may not read the level. */
-export async function refuseOldClusterOf(dir: string): Promise<void> {
-  const settings = readSettings(dir);
-  if (settings?.membership !== 'member' || settings.role === 'worker') return;
-  const ask = async (): Promise<object> => openClient({ dir }).json('GET', '/shoal/v1/status');
-  refuseOldCluster(await ask().catch(() => null));
+/** Lets an installation go on only if a member tells a level that is high enough, or if all peers are stopped. */
+export async function refuseOldClusterOf(dir: string, unitPath: string): Promise<void> {
+  // Installing the same release again must work in any state, because it is how a broken peer is mended.
+  if (existsSync(unitPath) && releaseOfUnit(readFileSync(unitPath, 'utf8')) === thisRelease.version) return;
+  const kubeconfig = [join(dir, 'kubeconfig'), workerKubeconfig(dir)].find((path) => existsSync(path));
+  if (kubeconfig === undefined) return;
+
+  const answers = await askMemberLevels(readFileSync(kubeconfig, 'utf8'));
+  const levels = answers.filter((answer) => typeof answer === 'number');
+  // A level never falls, so a member that tells a lower one is behind.
+  const level = Math.max(...levels);
+  if (level >= assumedLevel) return;
+  if (levels.length > 0) throw new OldCluster(oldClusterRefusal(level));
+  if (answers.includes('withheld')) {
+    throw new OldCluster(
+      `nothing was changed: no member runs ${thisRelease.version} yet, and older ones don't tell a worker whether ` +
+        `the cluster has feature level ${assumedLevel}. Upgrade the members first, and then try again`,
+    );
+  }
+  if (answers.includes('silent') || runningPeer(dir) !== null) {
+    throw new Error(
+      `nothing was changed: no member said whether the cluster has feature level ${assumedLevel}, which peers of ` +
+        `${thisRelease.version} need. Try again when one answers, or run 'systemctl stop shoal' on every node first`,
+    );
+  }
 }
 
-/** The Debian package prints it too. */
-export function oldClusterRefusal(level: string): string {
+function oldClusterRefusal(level: number): string {
   const [previous, current] = [previousRelease.version, thisRelease.version];
   return [
     `nothing was changed: the cluster runs at feature level ${level}, and peers of ${current} need level ${assumedLevel}. Choose a way:`,

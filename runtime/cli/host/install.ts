@@ -48,7 +48,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
   const dir = resolve(given.dir),
     flags = { ...given, dir };
   await refuseOtherPeer(dir);
-  await refuseOldClusterOf(dir);
+  await refuseOldClusterOf(dir, servicePaths.unit);
   useServiceEnvironment();
   const environment = environmentText(process.env);
   const through = await joinTarget(member, flags);

@@ -36,6 +36,7 @@ const inBothNamespaces = (request) => ['default', 'kube-system'].map((name) => r
 /** Each request is METHOD PATH, optionally followed by a body. */
 const requests = [
   'GET status',
+  'GET level',
   'GET loop',
   'GET grants',
   'GET previews',

@@ -9,6 +9,7 @@ import { NoAnswer } from '../../../../runtime/client/repeats.ts';
 import { sendRequest } from '../../../../runtime/client/transport.ts';
 
 const status = '/shoal/v1/status';
+const level = '/shoal/v1/level';
 const maps = '/api/v1/namespaces/shop/configmaps';
 
 /** `answers` has the body or the error code of each path. */
@@ -16,7 +17,7 @@ function cluster(answers) {
   const sent = [];
   async function exchange(_endpoint, _server, { method, path }) {
     sent.push(`${method} ${path}`);
-    const answer = answers[path] ?? {};
+    const answer = answers[path] ?? (path === level ? 404 : {});
     if (answer instanceof Error) throw answer;
     const statusCode = typeof answer === 'number' ? answer : 200;
     return Object.assign(Readable.from([JSON.stringify(answer)]), { statusCode, headers: {} });
@@ -35,10 +36,17 @@ test('an old cluster may be read and told to finish its upgrade, but gets no oth
   assert.instance(await send('DELETE', maps), OldCluster);
   await send('GET', maps);
   await send('POST', '/shoal/v1/upgrade');
-  assert.equal(sent, [`GET ${status}`, `GET ${maps}`, 'POST /shoal/v1/upgrade']);
+  assert.equal(sent, [`GET ${level}`, `GET ${status}`, `GET ${maps}`, 'POST /shoal/v1/upgrade']);
 });
 
-test("the level comes from the status, or from a colleague's namespace", async () => {
+test('a member of this release is asked for its level alone', async () => {
+  const { sent, send } = cluster({ [level]: { level: 11 } });
+  await send('POST', maps);
+  assert.equal(sent, [`GET ${level}`, `POST ${maps}`]);
+  assert.instance(await cluster({ [level]: { level: 10 } }).send('POST', maps), OldCluster);
+});
+
+test("an older member's level comes from the status, or from a colleague's namespace", async () => {
   for (const [answers, isRefused] of [
     [{ [status]: { upgrade: { level: 11 } } }, false],
     [{ [status]: { name: 'a peer of 0.1.0' } }, true],

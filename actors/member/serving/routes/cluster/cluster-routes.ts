@@ -1,6 +1,8 @@
 // The routes about the cluster as a whole: its status, its upgrades and its notifications.
 
 import { notifyTestPath } from '../../../../../cluster/objects/records/notifications.ts';
+import { levelPath } from '../../../../../cluster/release.ts';
+import { levelOf } from '../../../../../cluster/state/level.ts';
 import { uuid } from '../../../../core/core.ts';
 import { serveTestCall } from '../../../notifier/test-call.ts';
 import { administrators, whoMayList } from '../callers.ts';
@@ -18,6 +20,13 @@ export const clusterRoutes: readonly Route[] = [
     summary: 'Returns what `shoal status -o json` prints, without the applications that the caller may not list.',
     readsStatus: true,
     handle: ({ core, hooks, request, respond }) => respond(json(statusFor(core.state, request.user, hooks.status()))),
+  },
+  {
+    method: 'GET',
+    path: levelPath,
+    callers: { description: 'Anyone with credentials, including workers', refusalOf: () => null },
+    summary: "Returns the cluster's feature level, as far as this member knows. It needs no quorum.",
+    handle: ({ core, respond }) => respond(json({ level: levelOf(core.state) })),
   },
   {
     method: 'GET',
