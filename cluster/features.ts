@@ -13,6 +13,10 @@ export interface Gate {
 
 /** In alphabetical order. */
 export const features = {
+  'closed-projects': {
+    level: 12,
+    help: 'A deployment [closes its project](../guides/isolation.md#network) to the others, and a grant no longer lists namespaces and volumes.',
+  },
   'deleted-volumes': {
     level: 12,
     help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',

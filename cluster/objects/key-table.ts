@@ -100,8 +100,8 @@ export const keyTable = {
     help: "A path that the [domain's check](ingress.md#checks-of-domains) may request.",
   },
   'closed': {
-    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
-    help: "It is [closed](../guides/networking.md#closed-namespaces) to other namespaces' pods, both ways.",
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: oneOf('true', 'incoming', 'false'), restore: 'keep', needs: null,
+    help: "It is [closed](../guides/networking.md#closed-namespaces) to other namespaces' pods: both ways, or only to `incoming` connections. With `false`, deployments leave it open.",
   },
   'cluster-dns': {
     is: 'label', on: ['Service', 'EndpointSlice'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -339,6 +339,10 @@ export const keyTable = {
     is: 'annotation', on: ['workload'], setBy: 'user', value: replicas, restore: 'keep', needs: null,
     help: 'How many replicas it needs in order to serve, for the status and for a [rehearsal](../simulating/rehearse.md).',
   },
+  'networks': {
+    is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: "The project's services that are on [networks of several projects](../guides/isolation.md#sharing-a-network).",
+  },
   'no-hairpin': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: "Its router doesn't forward to it from its own LAN.",
@@ -406,6 +410,10 @@ export const keyTable = {
   'reached-limits': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'The namespaces that it has lately [kept](../guides/isolation.md) from taking all of its disk or process IDs.',
+  },
+  'reaches-all': {
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: 'closed-projects',
+    help: "Its pods [may connect](../guides/isolation.md#network) to every closed namespace, as a monitor's must.",
   },
   'ready-ports': {
     is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: null,

@@ -564,6 +564,14 @@ export const problemKinds = {
     fix: 'Install Docker there, and restart the peer with `--runtime docker`.',
     page: 'operating/runtimes.md',
   },
+  ProjectsOpen: {
+    severity: 'advice',
+    headline: 'Some projects are open to the others',
+    rest: null,
+    meaning: 'A compose project was last deployed by an older release, so other namespaces reach all its services.',
+    fix: 'Deploy it again, or label its namespace `shoal.dev/closed=false`.',
+    page: 'guides/isolation.md#network',
+  },
   QuorumInOneDomain: {
     severity: 'advice',
     headline: 'The quorum lies in one failure domain',

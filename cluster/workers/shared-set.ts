@@ -190,15 +190,24 @@ function readableSelectors(policies: readonly NetworkPolicy[], failed: Failed): 
   }
 }
 
+/** Every closed namespace selects the same few namespaces, so those selectors are kept once. */
+const indexedSelectors = memoize((selectors: readonly PeerSelector[]) => {
+  const local = selectors.filter(({ peer }) => peer.namespaceSelector === undefined);
+  const wide = selectors.filter(({ peer }) => peer.namespaceSelector !== undefined);
+  return {
+    local: Map.groupBy(local, ({ namespace }) => namespace),
+    wide: [...new Map(wide.map((each) => [JSON.stringify(each.peer), each])).values()],
+  };
+});
+
 function policyPeersOf(state: State, failed: Failed): (pod: Pod) => boolean {
   const selectors = readableSelectors(list<NetworkPolicy>(state, networkPolicies), failed),
     { objects } = state;
   const byNamespace = new Map<string, readonly PeerSelector[]>();
   function selectorsIn(name: string): readonly PeerSelector[] {
     const labels = objects.get(keyOf(resources.namespaces, { metadata: { name } }))?.metadata.labels;
-    return selectors.filter(({ namespace, peer: { namespaceSelector } }) =>
-      namespaceSelector === undefined ? namespace === name : matchesSelector(namespaceSelector, labels),
-    );
+    const { local, wide } = indexedSelectors(selectors);
+    return [...(local.get(name) ?? []), ...wide.filter(({ peer }) => matchesSelector(peer.namespaceSelector, labels))];
   }
   return (pod) => {
     if (selectors.length === 0 || !pod.status?.podIP || pod.spec.hostNetwork === true || isEnded(pod)) return false;

@@ -14,13 +14,13 @@ import {
 import { resources } from '../../../cluster/objects/objects.ts';
 import { reportOf } from '../../../cluster/objects/network/path-report.ts';
 import type { PathReport } from '../../../cluster/objects/network/path-report.ts';
-import type { EndpointSlice, Node, Pod } from '../../../cluster/objects/types.ts';
+import type { EndpointSlice, KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ConnectGroup, PathTarget } from '../../../cluster/ports/paths.ts';
 import { get, list, podsOnNode } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { policiesFor } from '../podnetwork/policy.ts';
 import { contains } from '../../../cluster/objects/values/ipv4.ts';
-import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryOf, networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 
 /** A node that sends and answers probes. */
 export interface Prober extends PathTarget {
@@ -69,6 +69,9 @@ export function batchOf<Item>(items: readonly Item[], round: number, first = 0):
   return [...items.slice(start, start + size), ...items.slice(0, Math.max(0, start + size - items.length))];
 }
 
+/** A closed namespace admits the nodes' probes. */
+const shieldsFromProbes = (policy: KubeObject): boolean => boundaryOf(policy) !== 'namespace';
+
 /** Ready TCP endpoints on the node that no NetworkPolicy shields. */
 export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarget): ConnectGroup['pods'] {
   const pods = podsOnNode(state, node).filter((pod) => onHost || pod.spec.hostNetwork !== true);
@@ -80,7 +83,7 @@ export function podsToTry(state: State, { node, ip: probeIP, onHost }: PathTarge
     const podAt = new Map<string | undefined, Pod>(byNamespace.get(namespace)?.map((pod) => [pod.status?.podIP, pod]));
     const isOpen = (ip: string): boolean => {
       const pod = podAt.get(ip);
-      return onHost ? ip === probeIP : pod !== undefined && policiesFor(state, pod, 'Ingress').length === 0;
+      return onHost ? ip === probeIP : pod !== undefined && !policiesFor(state, pod, 'Ingress').some(shieldsFromProbes);
     };
     for (const { endpoints = [], ports = [] } of list<EndpointSlice>(state, resources.endpointSlices, namespace)) {
       const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
@@ -106,7 +109,11 @@ export function endpointsToTry(state: State, target: PathTarget): ConnectGroup['
     .values()
     .flatMap(({ metadata, endpoints = [], ports = [] }) => {
       const port = ports.find(({ protocol = 'TCP' }) => protocol === 'TCP')?.port;
-      if (subnet === null || port === undefined || list(state, networkPolicies, metadata.namespace).length > 0)
+      if (
+        subnet === null ||
+        port === undefined ||
+        list(state, networkPolicies, metadata.namespace).some(shieldsFromProbes)
+      )
         return [];
       return endpoints.flatMap(({ addresses: [ip = ''], conditions, nodeName }) =>
         nodeName === target.node && conditions?.ready !== false && contains(subnet, ip) ? { ip, port } : [],

@@ -1,9 +1,11 @@
 // Resolves NetworkPolicies to the addresses and ports that a pod may talk to.
 
 import { sameContent } from '../../../cluster/canonical.ts';
-import { parseSubnet, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
+import { memoize } from '../../../cluster/memoize.ts';
+import { podSubnet, probeAddress } from '../../../cluster/objects/network/node-network.ts';
+import { firstAddress, parseSubnet, subnetAround } from '../../../cluster/objects/values/ipv4.ts';
 import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
-import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryOf, networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 import type {
   NetworkPolicy,
   PolicyPeer,
@@ -16,7 +18,7 @@ import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { servedPorts } from '../../../cluster/objects/kinds/served-ports.ts';
 import { disjoint, isInAny, without } from '../../../cluster/objects/values/subnet-sets.ts';
-import type { Pod } from '../../../cluster/objects/types.ts';
+import type { KubeObject, LabelSelector, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { AllowRule, PortRange } from '../../../cluster/ports/pod-network.ts';
 import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list } from '../../../cluster/state/query.ts';
@@ -85,12 +87,26 @@ export function createPolicyCompiler(
           ...shared,
           ...own.filter(([name]) => receiverPorts.has(name)).map(([, ports]) => ({ peers, except: [], ports })),
         ])
+        .concat(
+          layer.some((policy) => boundaryOf(policy) === 'namespace') ? nodeRules(list(state, resources.nodes)) : [],
+        )
         .filter(({ peers }) => peers.length > 0);
     const result = results.get(key) ?? layersOf(policies).map(allowedBy).reduce(allowedByBoth);
     results.set(key, result);
     return result;
   };
 }
+
+/**
+ * A closed namespace stays open to the nodes, which have addresses in the pod range too: a node sends through its
+ * WireGuard tunnel from the first, and probes paths from the last. All pods share this rule, and so one set in the kernel.
+ */
+const nodeRules = memoize((nodes: readonly Node[]): readonly AllowRule[] => {
+  const addresses = nodes
+    .flatMap((node) => podSubnet(node) ?? [])
+    .flatMap((subnet) => [firstAddress(subnet), probeAddress(subnet) ?? []].flat());
+  return [{ peers: subnets(addresses.map((ip) => `${ip}/32`)), except: [], ports: null }];
+});
 
 /** The policies that isolate the pod in this direction. */
 export function policiesFor(state: State, { metadata }: Pod, type: PolicyType): readonly NetworkPolicy[] {
@@ -132,13 +148,21 @@ export function selectedPods(
   const namespaces =
     namespaceSelector === undefined
       ? [own]
-      : list(state, resources.namespaces)
-          .filter(({ metadata }) => matchesSelector(namespaceSelector, metadata.labels))
-          .map(({ metadata }) => metadata.name);
+      : namespacesMatching(list(state, resources.namespaces))(JSON.stringify(namespaceSelector));
   const names = new Set(namespaces);
   tests.push(({ metadata }) => names.has(metadata.namespace ?? '') && matchesSelector(podSelector, metadata.labels));
   return namespaces.flatMap((namespace) => podsMatching(state, namespace, podSelector)).filter(ownsAddress);
 }
+
+/** By a selector as JSON. Every closed namespace has the same selectors, so each is evaluated once for all. */
+const namespacesMatching = memoize((namespaces: readonly KubeObject[]) =>
+  memoize((text: string): readonly string[] => {
+    const selector = JSON.parse(text) as LabelSelector;
+    return namespaces
+      .filter(({ metadata }) => matchesSelector(selector, metadata.labels))
+      .map(({ metadata }) => metadata.name);
+  }),
+);
 
 /** Whether rules that were compiled with these tests are out of date after a change of a pod on another node. */
 export function changesRules(tests: readonly PodTest[], { type, object, previous }: Change): boolean {

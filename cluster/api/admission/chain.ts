@@ -13,7 +13,7 @@ import { qosClass } from '../resources/pod/podspec.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
 import { checkClaimResize } from './claim-resize.ts';
-import { checkClosedNamespace, closeNewProject } from './closed-namespaces.ts';
+import { checkClosedNamespace } from './closed-namespaces.ts';
 import { checkConfinement, markConfinedClaim } from './confinement.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
@@ -71,7 +71,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'Previews', validate: checkPreview },
   { name: 'Protection', validate: checkProtection },
-  { name: 'ClosedNamespaces', mutate: closeNewProject, validate: checkClosedNamespace },
+  { name: 'ClosedNamespaces', validate: checkClosedNamespace },
   { name: 'EnforcedSizes', validate: checkVolumeSizes },
   { name: 'LastVolumeCopy', validate: checkLastCopies },
   { name: 'SingleNodeClaims', validate: warnOfSingleNodeClaim },

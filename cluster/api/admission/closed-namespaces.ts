@@ -1,41 +1,23 @@
-// Closed namespaces: closes new projects if the cluster asks for that, and keeps a namespace's own users from reopening it.
+// Closed namespaces: refuses mistakes in their labels, and keeps a namespace's own users from reopening it.
 
+import { neededLevel } from '../../features.ts';
 import { networkPolicies } from '../../objects/kinds/network-policy.ts';
 import { openToAnnotation } from '../../objects/kinds/open-volumes.ts';
 import {
   closedLabel,
+  closedToIncoming,
   everyNamespace,
   isClosed,
   isClosingPolicy,
   isNamespaceName,
 } from '../../objects/network/closed-namespace.ts';
 import { ingressNames } from '../../objects/network/ingress.ts';
-import { shoalKey } from '../../objects/keys.ts';
 import { resources } from '../../objects/objects.ts';
-import { isConfined } from '../../objects/records/grants.ts';
-import { isOfProject } from '../../objects/records/projects/project-runs.ts';
-import type { KubeObject } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import { closesNewProjects, isInUse } from '../../state/network/closed-namespaces.ts';
+import { supports } from '../../state/level.ts';
 import { namespaceNamed } from '../../state/projects/previews.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
-
-const isProject = (namespace: KubeObject | null): boolean =>
-  namespace !== null && (isOfProject(namespace) || isConfined(namespace));
-
-/**
- * Closes a namespace when a deployment or a grant first takes it. One that is in use or is being restored stays as it
- * is, because others may depend on it.
- */
-export function closeNewProject({ writing: { route, state }, old }: Admission, object: KubeObject): KubeObject {
-  if (route.resourceName !== resources.namespaces || route.subresource !== '') return object;
-  if (isProject(old) || !isProject(object) || closesNewProjects(state) !== true) return object;
-  const { name, labels, annotations } = object.metadata;
-  if (labels?.[closedLabel] !== undefined || annotations?.[shoalKey('restoring')] !== undefined) return object;
-  if (isInUse(state, name)) return object;
-  return { ...object, metadata: { ...object.metadata, labels: { ...labels, [closedLabel]: 'true' } } };
-}
 
 export function checkClosedNamespace(write: Admission): Problem | null {
   const { resourceName, subresource } = write.writing.route;
@@ -50,8 +32,13 @@ function namespaceProblem(write: Admission): Problem | null {
   if (object === null) return null;
   const { name, labels, annotations } = object.metadata;
   const closed = labels?.[closedLabel];
-  if (closed !== old?.metadata.labels?.[closedLabel] && ![undefined, 'true', 'false'].includes(closed))
-    return denied(write, `the label ${closedLabel} must be "true" or "false"`);
+  if (
+    closed !== old?.metadata.labels?.[closedLabel] &&
+    ![undefined, 'true', closedToIncoming, 'false'].includes(closed)
+  )
+    return denied(write, `the label ${closedLabel} must be "true", "${closedToIncoming}" or "false"`);
+  if (closed === closedToIncoming && !supports(write.writing.state, 'closed-projects'))
+    return denied(write, `${closedLabel}=${closedToIncoming} needs ${neededLevel('closed-projects')}`);
   if (isClosed(object) && !isClosed(old) && name === ingressNames.namespace)
     return denied(write, `${name} can't be closed, because the ingress must reach every site`);
   const listed = annotations?.[openToAnnotation] ?? '';

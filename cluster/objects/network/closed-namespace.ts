@@ -1,5 +1,5 @@
-// A closed namespace: its pods neither reach other namespaces' pods, nor are reached by them. The label on the Namespace
-// is the only record of that. The leader derives the NetworkPolicies from it, so no deployment or restore can undo it.
+// A closed namespace: other namespaces' pods don't reach its own. The label on the Namespace is the only record of that.
+// The leader derives the NetworkPolicies from it, so no deployment or restore can undo it.
 
 import { shoalKey } from '../keys.ts';
 import { boundaryOf } from '../kinds/network-policy.ts';
@@ -10,10 +10,20 @@ export const closedLabel = shoalKey('closed');
 /** In `open-to`, this stands for every namespace. */
 export const everyNamespace = '*';
 
-/** The key of the network settings that closes new projects. */
-export const closeNewProjectsKey = 'closeNewProjects';
+/** The label's value for a compose project. With `true`, its pods don't reach other namespaces' pods either. */
+export const closedToIncoming = 'incoming';
 
-export const isClosed = (namespace: KubeObject | null): boolean => namespace?.metadata.labels?.[closedLabel] === 'true';
+export const isClosedBothWays = (namespace: KubeObject | null): boolean =>
+  namespace?.metadata.labels?.[closedLabel] === 'true';
+
+export const isClosed = (namespace: KubeObject | null): boolean =>
+  isClosedBothWays(namespace) || namespace?.metadata.labels?.[closedLabel] === closedToIncoming;
+
+/** Every closed namespace admits the pods of a namespace with this label, such as a monitor's. */
+export const reachesAllLabel = shoalKey('reaches-all');
+
+export const reachesAll = (namespace: KubeObject | null): boolean =>
+  namespace?.metadata.labels?.[reachesAllLabel] === 'true';
 
 /** The namespaces whose pods may connect to this one's, sorted. Entries that can't be a namespace's name are left out. */
 export function admittedBy(namespace: KubeObject | null): string[] {
@@ -28,6 +38,9 @@ export const closingPolicyName = 'shoal.closed';
 
 /** The policy that keeps a Service's published ports open. */
 export const publishingPolicyName = (service: string): string => `${closingPolicyName}.${service}`;
+
+/** The policy that opens services to the projects on a shared network. No Service has a dot in its name. */
+export const sharingPolicyName = (network: string): string => publishingPolicyName(`network.${network}`);
 
 /** Whether the policy is one of those that close its namespace, or would be taken for one. */
 export function isClosingPolicy(policy: KubeObject): boolean {

@@ -58,7 +58,6 @@ export function networkAccessError(key: string, value: string): string | null {
       return check(parsePort, '80/TCP, 53/UDP');
     case 'sourceChecks':
     case 'dnsEgressChecks':
-    case 'closeNewProjects':
       return value === 'true' || value === 'false' ? null : `${key} must be "true" or "false"`;
     default:
       return null;

@@ -1,7 +1,6 @@
 // What is wrong with the network settings. A key or value that Shoal doesn't understand has no effect, so a typing
 // error could leave the network open unnoticed.
 
-import { closeNewProjectsKey } from './closed-namespace.ts';
 import { floatingIpSettingsError } from './floating-ip-settings.ts';
 import type { Subnet } from '../values/ipv4.ts';
 import { defaultNetworkAccess, networkAccessError } from './network-access.ts';
@@ -23,7 +22,6 @@ const knownKeys = [
   'virtualIP',
   'loadBalancerRange',
   'ipv6Prefix',
-  closeNewProjectsKey,
   ...Object.keys(defaultNetworkAccess),
 ];
 

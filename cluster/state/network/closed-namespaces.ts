@@ -2,18 +2,11 @@
 
 import { objectKey } from '../../ids.ts';
 import { memoize } from '../../memoize.ts';
-import {
-  admittedBy,
-  closedLabel,
-  closeNewProjectsKey,
-  everyNamespace,
-  isClosed,
-} from '../../objects/network/closed-namespace.ts';
-import { networkConfigKey } from '../../objects/network/network-config.ts';
+import { admittedBy, closedLabel, everyNamespace, isClosed } from '../../objects/network/closed-namespace.ts';
+import { ingressNames } from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import { previewOf } from '../../objects/records/previews.ts';
-import { isOfProject } from '../../objects/records/projects/project-runs.ts';
-import type { ConfigMap, KubeObject } from '../../objects/types.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 
@@ -36,30 +29,9 @@ export function namespacesOpenTo(state: State, name: string): string[] {
   return [...new Set(pairs.map(({ host }) => host))].sort();
 }
 
-/** The cluster's setting for new projects. It is undefined until an administrator has chosen. */
-export function closesNewProjects(state: State): boolean | undefined {
-  const value = get<ConfigMap>(state, networkConfigKey)?.data?.[closeNewProjectsKey];
-  return value === undefined ? undefined : value === 'true';
-}
-
-/** Others may depend on a namespace that is in use, so only an administrator closes it. */
-export const isInUse = (state: State, name: string): boolean =>
-  [resources.pods, resources.services].some((resource) => list(state, resource, name).length > 0);
-
-/**
- * What a project's first deployment should know about its namespace. `due`: the setting asks for it to be closed, but it
- * was created by hand. `undecided`: it has neighbours, and the cluster has no setting yet.
- */
-export type Closing = 'closed' | 'due' | 'undecided';
-
-/** Whether and how the namespace is closed. Undefined if the namespace is meant to be open. */
-export function closingOf(state: State, name: string): Closing | undefined {
+/** Whether a deployment closes the namespace, which may not exist yet. A preview has a boundary of its own. */
+export function isDueToClose(state: State, name: string): boolean {
+  if (name === 'kube-system' || name === ingressNames.namespace) return false;
   const namespace = get(state, objectKey(resources.namespaces, '', name));
-  if (isClosed(namespace)) return 'closed';
-  if (namespace === null || namespace.metadata.labels?.[closedLabel] !== undefined) return undefined;
-  if (isInUse(state, name) || previewOf(namespace) !== null) return undefined;
-  const setting = closesNewProjects(state);
-  if (setting !== undefined) return setting && !isOfProject(namespace) ? 'due' : undefined;
-  const hasNeighbours = list(state, resources.namespaces).some((other) => other !== namespace && isOfProject(other));
-  return hasNeighbours ? 'undecided' : undefined;
+  return namespace?.metadata.labels?.[closedLabel] === undefined && previewOf(namespace) === null;
 }

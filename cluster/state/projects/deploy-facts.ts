@@ -4,10 +4,10 @@ import { networkConfigKey, parseNetworkConfig } from '../../objects/network/netw
 import { internalAddress } from '../../objects/network/node-network.ts';
 import { portsOfNode, reservedPorts } from '../../objects/network/node-ports.ts';
 import { grantedClaims, nodePortClaims } from '../../objects/network/service-claims.ts';
+import type { NetworkMember } from '../../objects/network/shared-networks.ts';
 import { resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node, Service } from '../../objects/types.ts';
 import { floatingIpSettingsOf } from '../network/floating-ips.ts';
-import type { Closing } from '../network/closed-namespaces.ts';
 import { levelOf } from '../level.ts';
 import { networkAccessOf } from '../network/network-settings.ts';
 import { get, list } from '../query.ts';
@@ -23,12 +23,35 @@ export interface DeployFacts {
   readonly takenPorts: Readonly<Record<string, string>>;
   /** Who is asking. */
   readonly user?: string | undefined;
-  /** The ranges of pods' addresses, in CIDR notation. */
-  readonly podRanges?: readonly string[] | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
-  /** Whether the project is closed to its neighbours, or should be. */
-  readonly closing?: Closing | undefined;
+  /** Absent until the cluster can close projects. */
+  readonly isolation?: Isolation | undefined;
+}
+
+export interface Isolation {
+  /** The project is open, and no administrator has asked for that. */
+  readonly isDue: boolean;
+  /** It has Services, on which others may depend. */
+  readonly isInUse: boolean;
+  readonly hasNeighbours: boolean;
+  /** False if no node has a pod network. */
+  readonly isEnforced: boolean;
+  readonly members: readonly NetworkMember[];
+}
+
+/** The namespaces whose settings mention a project. */
+export interface Neighbours {
+  readonly mentions: readonly Mention[];
+  /** Those that the caller may not know. */
+  readonly unnamedCount: number;
+  readonly isComplete: boolean;
+}
+
+export interface Mention {
+  readonly namespace: string;
+  /** Such as `db.shop`. */
+  readonly hosts: readonly string[];
 }
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {

@@ -56,6 +56,7 @@ import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import { createProgress } from '../../client/progress.ts';
 import { clearUp } from './clear-up.ts';
+import { closeAndJoin, leaveNetworks, planClosing } from './closing.ts';
 import type { DeployFlags } from './flags.ts';
 import { askConsent, printPlan, withoutKnownDetails } from './plan.ts';
 import { confirmLosses } from './protection.ts';
@@ -142,7 +143,8 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
       { policy, migrations, unfinished, takesPoint: plannedPoint !== null },
       flags,
     );
-  await askForPlan(next, changes.losses, risks, flags);
+  const closing = await planClosing(client, next, flags);
+  await askForPlan(next, [...changes.losses, ...closing.losses], risks, flags);
   if (flags.dryRun === true) return null;
   await awaitEarlierCopies({ client, namespace }, growing, flags);
   await settleDataRollback({ client, namespace }, before);
@@ -155,6 +157,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     begun(next, { ...attempt, migrations: [], pointName, awaitsPoint: pointName === undefined });
   const point = await takePlannedPoint(plannedPoint, store, attemptWith, flags);
   await prepareClaims(client, next, halfFilled, flags);
+  await closeAndJoin(client, next, closing, before);
   const during = begun(next, { ...attempt, migrations, pointName: point });
   const sites = await saveWithSites(client, next, during, { isUnchanged, ownsOperation });
   const watch = createReleaseWatch(client, {
@@ -201,6 +204,7 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     await clearUp(client, next, ownsOperation ? succeeded() : store.get(), flags);
     const broken = await checkRunning(client, next, { sites, watch, seen: verdicts }, flags);
     if (broken !== null) return fail(broken);
+    await leaveNetworks(client, next, flags);
   }
   if (unfinished.length > 0)
     warn(`the deployment of ${unfinished.join(', ')} is still unfinished; deploy the whole project, or roll it back`);

@@ -138,7 +138,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     original: facts.original,
     isRelayed: facts.isRelayed,
     isPreview: facts.isPreview,
-    podRanges: facts.podRanges,
+    projectName: project.name,
     isPortable: false,
     ingressHasPort80,
     level,

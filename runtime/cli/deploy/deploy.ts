@@ -60,7 +60,6 @@ import { announceVolumes, folderQuestion } from '../../admin/deploy-steps/plan.t
 import { objectsForNewCluster } from './print-new.ts';
 import { warnOnce } from './repeated-warnings.ts';
 import { release } from '../../admin/deploy-steps/release.ts';
-import { settleNeighbours } from './neighbours.ts';
 import { addressLines, reportDomains, warn } from '../../admin/deploy-steps/report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from '../../admin/deploy-steps/rollback.ts';
@@ -195,9 +194,6 @@ async function withPrepared<T>(
     const vanishing = vanishingValues(comparison, deployed);
     checkVanishing(isProtected ? vanishing : vanishing.filter(harmsPreview), unset);
     if (isForRun && isProtected) warnOfVanishing(vanishingValues(comparison, [oneOff]));
-    const isFirst = flags.dryRun !== true && before.length === 0 && (!isForRun || draft.facts.closing === 'due');
-    const note = isFirst ? await settleNeighbours(locked, namespace, draft.facts) : null;
-    if (note !== null) computer().console.error(note);
     const prepared = await prepare(locked, request, draft);
     if (!isForRun && isProtected)
       checkProfiles(stragglersOf(checkout, { before, planned: prepared.plan.units, installed }), isWhole, unset);

@@ -3,16 +3,17 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createPolicyCompiler } from '../../../actors/agents/podnetwork/policy.ts';
+import { podsToTry } from '../../../actors/agents/paths/targets.ts';
 import { contains } from '../../../cluster/objects/values/ipv4.ts';
 import { get, list } from '../../../cluster/state/query.ts';
-import { confine } from '../../../runtime/admin/confine.ts';
 import { namespaceObjects } from '../../../runtime/admin/backup/namespace-objects.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
 const web = { image: 'shop/web:1', expose: ['80'] };
-const projectFile = (name, services = { web }) => ({
+const projectFile = (name, services = { web }, networks = undefined) => ({
   ...composeFile(services),
   name,
+  networks,
   volumes: { data: { name: `${name}_data`, 'x-shoal': { class: 'local' } } },
 });
 const namespaceOf = (name) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
@@ -53,20 +54,103 @@ function withProjects(play) {
       ...shop,
       client,
       connects,
-      deploy: (name, services) => shop.succeeds('deploy', projectFile(name, services)),
+      deploy: (name, services, networks) => shop.succeeds('deploy', projectFile(name, services, networks)),
+      label: (name, labels) => change(name, { labels }),
       close: (name, value = 'true') => change(name, { labels: { 'shoal.dev/closed': value } }),
       openTo: (name, guests) => change(name, { annotations: { 'shoal.dev/open-to': guests } }),
-      isClosed: (name) => get(state(), `core/namespaces//${name}`).metadata.labels['shoal.dev/closed'] === 'true',
+      closedAs: (name) => get(state(), `core/namespaces//${name}`).metadata.labels['shoal.dev/closed'],
       policies: (name) => list(state(), 'networking.k8s.io/networkpolicies', name).map((each) => each.metadata.name),
     });
   });
 }
 
-test('a closed namespace keeps out other projects both ways, except those that are listed', () =>
-  withProjects(async ({ close, connects, deploy, openTo, policies }) => {
-    assert.match(await deploy('shop-b'), /can reach each other's services[^]*closeNewProjects/);
-    assert.not.match(await deploy('shop-b'), 'closeNewProjects');
+test('projects are closed to each other, but not to monitors, nodes and the ingress, and reach open namespaces', () =>
+  withProjects(async ({ close, closedAs, cluster, connects, deploy, label, openTo, problem }) => {
+    assert.not.match(await deploy('shop-b'), 'closed');
     await deploy('shop-c');
+    await close('shop-c', 'false');
+    await deploy('shop-c');
+    assert.equal(['shop', 'shop-b', 'shop-c'].map(closedAs), ['incoming', 'incoming', 'false']);
+    const clientsOf = (name) => ['shop', 'shop-b', 'shop-c'].filter((each) => connects(`${each}/web`, `${name}/db`));
+    assert.equal(['shop', 'shop-b', 'shop-c'].map(clientsOf), [['shop'], ['shop-b'], ['shop', 'shop-b', 'shop-c']]);
+    assert.is(problem('ProjectsOpen'), undefined);
+
+    await label('shop-c', { 'shoal.dev/reaches-all': 'true' });
+    await openTo('shop', 'shop-b');
+    assert.equal(clientsOf('shop'), ['shop', 'shop-b', 'shop-c']);
+    assert.equal(clientsOf('shop-b'), ['shop-b', 'shop-c']);
+
+    for (const { spec } of list(cluster.state(), 'core/nodes')) {
+      const reached = [1, 253, 254].map((last) => connects(spec.podCIDR.replace('0/24', last), 'shop-b/db'));
+      assert.equal(reached, [true, false, true], "a node's tunnel, a stranger and the node's probe");
+    }
+    const [{ spec, status }] = list(cluster.state(), 'core/pods', 'shop').filter(({ metadata }) =>
+      metadata.name.startsWith('web'),
+    );
+    const tried = podsToTry(cluster.state(), { node: spec.nodeName }).map(({ ip }) => ip);
+    assert.ok(tried.includes(status.podIP), 'a closed pod still shows that its node can be reached');
+  }));
+
+test('services on one external network reach each other, and a rollback takes a network back', () =>
+  withProjects(async ({ client, connects, deploy, sleep, succeeds }) => {
+    const onBus = { web: { ...web, networks: { default: null, bus: null } } };
+    const networks = (bus) => ({ default: {}, bus });
+    await deploy('shop', onBus, networks({ name: 'Event_Bus' }));
+    await deploy('shop-b', onBus, networks({ name: 'Event_Bus', external: true }));
+    await deploy('shop-c', onBus, networks({ name: 'Event_Bus' }));
+    await deploy('shop-d', onBus, networks({ name: 'event-bus', external: true }));
+    const others = ['shop-b', 'shop-c', 'shop-d'];
+    const clientsOf = (target) => others.filter((each) => connects(`${each}/web`, target));
+    assert.equal([clientsOf('shop/web'), clientsOf('shop/db')], [['shop-b'], []]);
+    assert.equal(clientsOf('shop-b/web'), ['shop-b', 'shop-c']);
+    assert.not.match(JSON.stringify(await client.list(policyKind, { namespace: 'shop' })), 'shop-b');
+
+    await succeeds('deploy --rollback --project-name shop');
+    await sleep(1_000);
+    assert.equal([clientsOf('shop/web'), connects('shop/web', 'shop-b/web')], [[], false]);
+    await deploy('shop-c');
+    await sleep(1_000);
+    assert.equal(clientsOf('shop-b/web'), ['shop-b']);
+  }));
+
+test('a project of an older release closes at its next deployment, with consent if it has neighbours', () =>
+  withProjects(async ({ client, close, closedAs, connects, deploy, fails, problem, sleep, succeeds }) => {
+    await close('shop', null);
+    assert.match(await deploy('shop'), 'shop is now closed to other projects');
+    await close('shop', null);
+    await deploy('shop-b', {
+      web: { ...web, environment: { URL: 'postgres://a:b@db.shop:5432/x', A: 'web.shop.example' } },
+    });
+    await deploy('shop-c', { web: { ...web, environment: { SITE: 'www.shop', DB: 'db.shop-b', WEB: 'my-web.shop' } } });
+    assert.match(problem('ProjectsOpen'), /^Other projects can reach the services of shop,/);
+
+    assert.match(await succeeds('deploy --dry-run', projectFile('shop')), 'the settings of shop-b mention db.shop\n');
+    const output = await fails('deploy --yes', projectFile('shop'));
+    assert.match(output, /no longer reach shop[^]*the settings of shop-b mention db.shop\n[^]*--confirm shop/);
+    assert.not.match(output, 'shop-c');
+    assert.equal([closedAs('shop'), connects('shop-b/web', 'shop/db')], [undefined, true]);
+    await succeeds('deploy --confirm shop', projectFile('shop'));
+    await sleep(1_000);
+    assert.equal([connects('shop-b/web', 'shop/db'), problem('ProjectsOpen')], [false, undefined]);
+
+    // Until it is deployed again, an older project may be on any network.
+    await close('shop-b', null);
+    await deploy('shop', { web: { ...web, networks: { bus: null } } }, { bus: { name: 'bus', external: true } });
+    assert.equal([connects('shop-b/web', 'shop/web'), connects('shop-b/web', 'shop/db')], [true, false]);
+    assert.not(connects('shop-c/web', 'shop/web'));
+
+    await client.create(namespaceOf('shop-d'));
+    await deploy('shop-d');
+    assert.is(closedAs('shop-d'), 'incoming', 'a namespace that was created for its quota');
+    const members = [{ network: 'a b', service: 'web' }];
+    assert.match(await refusalOf(client.request('PUT', '/shoal/v1/deploy/shop/networks', { members })), 'DNS labels');
+  }));
+
+test('a namespace that is closed both ways keeps out other projects, except those that are listed', () =>
+  withProjects(async ({ close, connects, deploy, openTo, policies }) => {
+    await deploy('shop-b');
+    await deploy('shop-c');
+    for (const name of ['shop', 'shop-b', 'shop-c']) await close(name, 'false');
     const matrix = () =>
       ['shop>shop-b', 'shop-b>shop', 'shop-c>shop', 'shop>shop-c', 'shop>shop']
         .filter((pair) => connects(`${pair.split('>')[0]}/web`, `${pair.split('>')[1]}/db`))
@@ -125,40 +209,12 @@ test('published ports stay open, and no deployment or policy reopens the rest', 
     assert.equal([await client.get(namespaceOf('shop')), policies('shop')], [null, []]);
   }));
 
-test('with the setting, a namespace is closed when a deployment or a grant first takes it, unless it is in use', () =>
-  withProjects(async ({ client, connects, deploy, isClosed, close }) => {
-    await client.patch(settings, { data: { closeNewProjects: 'true' } });
-    assert.match(await deploy('shop-b'), "shop-b is closed to other projects' pods");
-    await deploy('shop-b', { web: { ...web, image: 'shop/web:2' } });
-    await deploy('shop');
-    assert.equal([isClosed('shop-b'), isClosed('shop'), connects('shop/web', 'shop-b/db')], [true, false, false]);
-    await close('shop-b', null);
-    await deploy('shop-b');
-    assert.not(isClosed('shop-b'), "an administrator's choice stays");
-
-    await client.create(namespaceOf('shop-c'));
-    assert.match(await deploy('shop-c'), "shop-c is closed to other projects' pods");
-    assert.not(connects('shop/web', 'shop-c/db'), 'a namespace that was created for its quota');
-
-    const [empty, used] = await Promise.all(['empty', 'used'].map((name) => client.create(namespaceOf(name))));
-    const metadata = { namespace: 'used', name: 'db' };
-    await client.create({ apiVersion: 'v1', kind: 'Service', metadata, spec: { ports: [{ port: 5432 }] } });
-    assert.not(isClosed('empty'));
-    const role = await client.get({
-      apiVersion: 'rbac.authorization.k8s.io/v1',
-      kind: 'ClusterRole',
-      metadata: { name: 'edit' },
-    });
-    await confine(client, role, [empty, used], []);
-    assert.equal([isClosed('empty'), isClosed('used')], [true, false]);
-  }));
-
 test('mistakes are refused, a new pod range stays closed, and a node without a pod network is a problem', () =>
   withProjects(async ({ client, close, connects, openTo, problem, sleep, cluster }) => {
-    assert.match(await refusalOf(close('shop', 'yes')), 'must be "true" or "false"');
+    assert.match(await refusalOf(close('shop', 'yes')), 'must be "true", "incoming" or "false"');
     assert.match(await refusalOf(close('shoal-ingress')), 'the ingress must reach every site');
     assert.match(await refusalOf(openTo('shop', 'Blog;wiki')), 'must list namespaces with commas');
-    assert.match(await refusalOf(client.patch(settings, { data: { closeNewProjects: 'on' } })), 'must be "true"');
+    assert.match(await refusalOf(client.patch(settings, { data: { closeNewProjects: 'true' } })), 'is not a setting');
 
     await close('shop');
     assert.ok(connects('shop/web', '10.128.0.9'));

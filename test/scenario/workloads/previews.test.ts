@@ -191,12 +191,6 @@ test('a preview expires by the time that has passed, unless an administrator kee
     assert.match(await shop.succeeds('preview list'), /shop-pr-1 +ci +open[^]*shop-pr-2 +ci +protected/);
     await shop.sleep(230_000);
     assert.equal(namespaces(), ['shop', 'shop-pr-2', 'shop-pr-manual']);
-
-    const closed = composeFile({ web: web('web.example.com') }, { closed: true });
-    assert.match(await shop.succeeds('deploy', closed), /web is unchanged\s+it is closed to other projects/);
-    assert.ok(get(shop.cluster.state(), 'networking.k8s.io/networkpolicies/shop/db-closed'));
-    assert.not.match(await shop.succeeds('deploy --dry-run', closed), 'closed');
-    assert.match(await shop.succeeds('deploy --dry-run'), 'it is no longer closed');
   }));
 
 test('a preview with a pod on a lost node closes at once, and leaves no problem of its own', () =>

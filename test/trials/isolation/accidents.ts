@@ -27,8 +27,9 @@ export async function closedNamespace({ containersOf, kubectl, machines, router,
     const tries = await Promise.all([runIn(near, connect), runIn(far, connect, machines[1])]);
     return tries.map(({ code }) => code === 0).join();
   }
-  assert.is(await reach(), 'true,true');
-  await kubectl('label', 'namespace', 'site', 'careless', 'shoal.dev/closed=true');
+  await kubectl('label', '--overwrite', 'namespace', 'site', 'shoal.dev/closed=false');
+  await poll('an open database', async () => (await reach()) === 'true,true');
+  await kubectl('label', '--overwrite', 'namespace', 'site', 'shoal.dev/closed=incoming');
   await poll('a closed database', async () => (await reach()) === 'false,false');
   for (const { ip } of machines) await router.ok(['curl', '-sSf', '-m', '10', `http://${ip}:9080/cgi-bin/rows`]);
   const [web] = await containersOf('site', 'web');

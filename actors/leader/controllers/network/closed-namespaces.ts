@@ -1,5 +1,5 @@
-// Keeps the NetworkPolicies of closed namespaces: one for all pods, and one for each Service that publishes ports. They
-// are a layer of their own, so the namespace's other policies can narrow them, but not widen them.
+// Keeps the NetworkPolicies of closed namespaces: one for all pods, one for each Service that publishes ports, and one
+// for each shared network. They are a layer of their own, so the namespace's other policies can narrow them, but not widen them.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
@@ -10,13 +10,19 @@ import type { NetworkPolicy, PolicyPeer } from '../../../../cluster/objects/kind
 import { boundaryPeers } from '../../../../cluster/objects/network/boundary-peers.ts';
 import {
   admittedBy,
+  closedLabel,
   closingPolicyName,
   everyNamespace,
   isClosed,
+  isClosedBothWays,
   isClosingPolicy,
   publishingPolicyName,
+  reachesAll,
+  reachesAllLabel,
+  sharingPolicyName,
 } from '../../../../cluster/objects/network/closed-namespace.ts';
 import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
+import { membersOf, networkLabel } from '../../../../cluster/objects/network/shared-networks.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
 import { closedNamespaces, namespacesOpenTo } from '../../../../cluster/state/network/closed-namespaces.ts';
@@ -58,17 +64,28 @@ function keysOf(state: State, change: Change): readonly string[] {
 function keysOfNamespace(state: State, { type, object, previous }: Change): readonly string[] {
   const after = type === 'DELETED' ? null : object;
   const before = type === 'DELETED' ? object : (previous ?? null);
-  if (isClosed(before) === isClosed(after) && sameContent(admittedBy(before), admittedBy(after))) return [];
+  if (sameContent(termsOf(before), termsOf(after))) return [];
   const listed = [...admittedBy(before), ...admittedBy(after)];
   const guests = listed.includes(everyNamespace) ? closedNamespaces(state) : listed;
   return [...keysIn(state, object.metadata.name), ...guests.map((guest) => policyKey(guest))];
 }
 
+/** All that the policies take from a Namespace. */
+const termsOf = (namespace: KubeObject | null): unknown => [
+  isClosed(namespace),
+  isClosedBothWays(namespace),
+  reachesAll(namespace),
+  admittedBy(namespace),
+  membersOf(namespace),
+];
+
 /** The keys of the policies that the namespace has or may need. */
 function keysIn(state: State, namespace: string): string[] {
   const stored = list(state, networkPolicies, namespace).filter(isClosingPolicy);
   const names = stored.map(({ metadata }) => metadata.name);
-  if (isClosed(namespaceNamed(state, namespace))) {
+  const home = namespaceNamed(state, namespace);
+  if (isClosed(home)) {
+    names.push(...membersOf(home).map(({ network }) => sharingPolicyName(network)));
     const services = list(state, resources.services, namespace);
     names.push(...services.map(({ metadata }) => publishingPolicyName(metadata.name)), closingPolicyName);
   }
@@ -106,6 +123,7 @@ function changeTo(
 
 function wantedSpec(state: State, home: KubeObject, policy: string): PolicySpec | null {
   if (policy === closingPolicyName) return closingSpec(state, home);
+  if (policy.startsWith(sharingPolicyName(''))) return sharingSpec(home, policy);
   const prefix = publishingPolicyName('');
   if (!policy.startsWith(prefix)) return null;
   const service = get<Service>(state, objectKey(resources.services, home.metadata.name, policy.slice(prefix.length)));
@@ -114,13 +132,45 @@ function wantedSpec(state: State, home: KubeObject, policy: string): PolicySpec 
 
 function closingSpec(state: State, home: KubeObject): PolicySpec {
   const { inside, outside } = boundaryPeers(podRangeTextsOf(state));
-  const hosts = podsOf(namespacesOpenTo(state, home.metadata.name));
+  const monitors = { namespaceSelector: { matchLabels: { [reachesAllLabel]: 'true' } } };
+  const ingress = [{ from: [...inside, ...outside, monitors, ...podsOf(admittedBy(home))] }];
+  if (!isClosedBothWays(home)) return { podSelector: {}, policyTypes: ['Ingress'], ingress };
+  const hosts = podsOf(reachesAll(home) ? [everyNamespace] : namespacesOpenTo(state, home.metadata.name));
   return {
     podSelector: {},
     policyTypes: ['Ingress', 'Egress'],
-    ingress: [{ from: [...inside, ...outside, ...podsOf(admittedBy(home))] }],
+    ingress,
     // No pod can be reached over IPv6.
     egress: [{ to: [...inside, ...outside, { ipBlock: { cidr: '::/0' } }, ...hosts] }],
+  };
+}
+
+/** No deployment widens what an administrator has closed. */
+function sharingSpec(home: KubeObject, policy: string): PolicySpec | null {
+  const members = membersOf(home).filter(({ network }) => sharingPolicyName(network) === policy);
+  const [first] = members;
+  if (first === undefined || isClosedBothWays(home)) return null;
+  // Two copies of one file both define the network, and stay apart.
+  const roles = first.isExternal ? ['defined', 'external'] : ['external'];
+  const onNetwork = { key: networkLabel(first.network), operator: 'In', values: roles } as const;
+  // A project that hasn't been deployed since the upgrade has recorded none of its networks.
+  const unrecorded = { key: closedLabel, operator: 'DoesNotExist' } as const;
+  const matchLabels = { 'app.kubernetes.io/managed-by': 'shoal-deploy' };
+  const services = members.map(({ service }) => service);
+  return {
+    podSelector: {
+      matchLabels,
+      matchExpressions: [{ key: 'app.kubernetes.io/name', operator: 'In', values: services }],
+    },
+    policyTypes: ['Ingress'],
+    ingress: [
+      {
+        from: [
+          { namespaceSelector: { matchExpressions: [onNetwork] } },
+          { namespaceSelector: { matchExpressions: [unrecorded] }, podSelector: { matchLabels } },
+        ],
+      },
+    ],
   };
 }
 

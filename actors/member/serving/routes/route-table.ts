@@ -2,6 +2,7 @@
 
 import { backupRoutes } from './backups/backup-schedule.ts';
 import { clusterRoutes } from './cluster/cluster-routes.ts';
+import { closingRoutes } from './projects/closing-routes.ts';
 import { credentialRoutes } from './cluster/credential-routes.ts';
 import { drillRoutes } from './backups/drills.ts';
 import { membershipRoutes } from './cluster/membership-routes.ts';
@@ -20,7 +21,7 @@ export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   Membership: [...membershipRoutes, ...roleRoutes],
   Chores: choreRoutes,
   Credentials: credentialRoutes,
-  'Deployments and sites': siteRoutes,
+  'Deployments and sites': [...siteRoutes, ...closingRoutes],
   Previews: previewRoutes,
   Memory: memoryRoutes,
   Volumes: volumeRoutes,

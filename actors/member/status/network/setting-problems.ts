@@ -22,11 +22,15 @@ export const settingProblems = (state: State): Problem[] => [
 
 function ofSettings(state: State): Problem[] {
   const settings = get<ConfigMap>(state, networkConfigKey);
-  return [...(settings === null ? [] : settingErrorsIn(state, settings))].map(([key, error]) => ({
-    reason: 'BadSetting',
-    subject: `setting/${key}`,
-    message: `Edit ${networkSettingsName}: ${error}${error.endsWith('?') ? '' : '.'}`,
-  }));
+  const errors = [...(settings === null ? [] : settingErrorsIn(state, settings))];
+  // Release 0.11.0 stored this key for what is now the default.
+  return errors
+    .filter(([key]) => key !== 'closeNewProjects')
+    .map(([key, error]) => ({
+      reason: 'BadSetting',
+      subject: `setting/${key}`,
+      message: `Edit ${networkSettingsName}: ${error}${error.endsWith('?') ? '' : '.'}`,
+    }));
 }
 
 /** A Service without any address has a problem of its own. */

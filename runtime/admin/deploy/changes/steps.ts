@@ -203,10 +203,7 @@ function boundaryLines({ installed }: Situation, { name, network }: Unit): strin
   const isBoundary = (object: KubeObject): boolean => boundaryOf(object) === 'project';
   const wasClosed = installed.some((each) => isOurs(each) && serviceOf(each) === name && isBoundary(each));
   const isClosed = (network as readonly KubeObject[]).some(isBoundary);
-  if (isClosed === wasClosed) return [];
-  return [
-    isClosed ? "it is closed to other projects' pods, both ways" : "it is no longer closed to other projects' pods",
-  ];
+  return wasClosed && !isClosed ? ['it may now connect to namespaces that are open'] : [];
 }
 
 function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {

@@ -30,6 +30,8 @@ export interface Choices {
   readonly checkouts?: readonly CheckoutId[] | undefined;
   /** The number of the last release before another checkout took the project over. */
   readonly takenOverAfter?: number | undefined;
+  /** The number of the last release before the project closed. Those up to it haven't recorded their shared networks. */
+  readonly closedAfter?: number | undefined;
 }
 
 /** Whoever may view the project can read these, so names are hashed. */
@@ -78,6 +80,7 @@ export const merged = (a: Choices, b: Choices): Choices => ({
   warned: b.warned ?? a.warned,
   checkouts: b.checkouts ?? a.checkouts,
   takenOverAfter: b.takenOverAfter ?? a.takenOverAfter,
+  closedAfter: b.closedAfter ?? a.closedAfter,
   isProtected: b.isProtected ?? a.isProtected,
 });
 

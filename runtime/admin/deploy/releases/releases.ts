@@ -415,9 +415,9 @@ export const changed = (all: Releases, number: number | undefined, fields: Parti
 export function isSame(a: readonly Unit[], b: readonly Unit[]): boolean {
   const objectsIn = (units: readonly Unit[]): unknown =>
     Object.fromEntries(
-      units.map(({ workload, network, schedules = [] }) => [
+      units.map(({ workload, network, schedules = [], sharedNetworks = [] }) => [
         workload.metadata.name,
-        [{ ...fieldsOf(workload['spec']), strategy: null }, network, schedules],
+        [{ ...fieldsOf(workload['spec']), strategy: null }, network, schedules, sharedNetworks],
       ]),
     );
   return sameContent(objectsIn(a), objectsIn(b));

@@ -56,7 +56,8 @@ export interface Surroundings {
   readonly isRelayed?: boolean | undefined;
   readonly hasOneNode?: boolean;
   readonly isPreview?: boolean | undefined;
-  readonly podRanges?: readonly string[] | undefined;
+  /** As Compose knows it. The translation gets the project under its namespace's name. */
+  readonly projectName?: string | undefined;
   isFolder?(path: string): boolean;
   /** Whether this folder is to be a volume, whatever it holds. */
   asVolume?(path: string): boolean;

@@ -128,7 +128,6 @@ export function checkKeys(project: object, findings: Findings): void {
 const projectKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ['restore_point', ['required', 'optional']],
   ['data_rollback', ['automatic', 'manual']],
-  ['closed', ['true', 'false']],
 ]);
 
 /** Only `shoal sim` reads and checks it. */
@@ -136,6 +135,8 @@ const simulatorsKey = 'workload';
 
 function checkProjectExtension(value: unknown, findings: Findings): void {
   const entries = Object.entries(fieldsOf(value));
+  if (entries.some(([key]) => key === 'closed'))
+    return findings.refuse('x-shoal.closed', 'every project is closed to the others now; remove it');
   const known = [...projectKeys.keys(), simulatorsKey];
   if (entries.length === 0 || entries.some(([key]) => !known.includes(key))) {
     const keys = known.join(', ').replace(/, (?=\w+$)/, ' and ');

@@ -31,7 +31,6 @@ import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
 import { refuseLostGuards } from './proxy-guards.ts';
 import { hasPassword, sharedSiteOf, siteKeys, siteOf } from './site.ts';
 import type { TranslatedSite } from './site.ts';
-import { boundariesOf } from './closed.ts';
 import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
 
 interface PortNumber {
@@ -166,7 +165,7 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     );
     if (reach.paths.length === 0) objects.push(ingressOf(context, site));
   }
-  return [...objects, ...policyOf(context, reach), ...boundariesOf(context, published)];
+  return [...objects, ...policyOf(context, reach)];
 }
 
 /**
@@ -312,10 +311,7 @@ function policyOf(context: ServiceContext, { published, webPort }: Reach): Manif
   const own = networksOf(service).map((name) => project.networks?.[name] ?? {});
   if (own.length === 0) return [];
   if (own.some(({ external }) => external === true)) {
-    context.warn(
-      'networks',
-      'every pod of the cluster can reach it; services of other projects are named SERVICE.PROJECT',
-    );
+    context.warn('networks', 'on an external network, the services of other projects are named SERVICE.PROJECT');
     return [];
   }
   // A service of another profile may be running, or be started by `run`.

@@ -9,7 +9,7 @@ export interface Project {
   readonly name: string;
   readonly services: Named<ComposeService>;
   readonly volumes?: Named<Volume>;
-  readonly networks?: Named<{ readonly internal?: boolean; readonly external?: boolean }>;
+  readonly networks?: Named<{ readonly name?: string; readonly internal?: boolean; readonly external?: boolean }>;
   readonly secrets?: Named<FileSource>;
   readonly configs?: Named<FileSource>;
 }

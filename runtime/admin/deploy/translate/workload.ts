@@ -20,6 +20,8 @@ import {
 import type { Manifest, ServiceContext } from './context.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { folderExclusionOf, isNamed, scratchPathsOf, mountsOf } from './mounts.ts';
+import { sharedNetworksOf } from './shared-networks.ts';
+import type { SharedNetwork } from './shared-networks.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
 import { hostGatewayOf, podSettingsOf } from './pod.ts';
 import { serviceLimitsOf } from './process-limits.ts';
@@ -64,6 +66,8 @@ export interface Unit {
   /** The files and profiles that made it. Release 0.10.0 recorded none. */
   readonly sources?: Sources | undefined;
   readonly schedules?: readonly Schedule[] | undefined;
+  /** Release 0.11.0 recorded none. */
+  readonly sharedNetworks?: readonly SharedNetwork[] | undefined;
   /** Where the Ingress of another service leads to it. */
   readonly paths?: readonly { readonly host: string; readonly path: string }[] | undefined;
 }
@@ -224,6 +228,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     monitorSeconds: monitorSecondsOf(context, isOneOff),
     node: nodeOf(service),
     schedules: schedulesOf(context, isOneOff),
+    sharedNetworks: unlessEmpty(sharedNetworksOf(context)),
     paths: unlessEmpty(reach.domains.flatMap((host) => reach.paths.map((path) => ({ host, path })))),
   };
 }

@@ -4,12 +4,11 @@ import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
 import { whoMayList } from '../callers.ts';
+import { isolationOf } from './closing-routes.ts';
 import { json } from '../decisions.ts';
 import { reading } from '../route.ts';
 import type { Route } from '../route.ts';
 import { scheduleHold } from '../../../../../cluster/state/backups/schedule-hold.ts';
-import { closingOf } from '../../../../../cluster/state/network/closed-namespaces.ts';
-import { podRangeTextsOf } from '../../../../../cluster/state/network/network-settings.ts';
 
 const listDomains = reading(({ hooks, params: { namespace } }) => {
   const { domains = [] } = hooks.status();
@@ -26,8 +25,7 @@ export const siteRoutes: readonly Route[] = [
       json({
         ...deployFactsOf(core.state, params.namespace),
         user: request.user?.name,
-        podRanges: podRangeTextsOf(core.state),
-        closing: closingOf(core.state, params.namespace),
+        isolation: isolationOf(core.state, params.namespace),
         scheduleHold: scheduleHold(core.state, params.namespace, core.ports.clock.wallMs()) ?? undefined,
       }),
     ),
