@@ -21,6 +21,14 @@ export const features = {
     level: 12,
     help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',
   },
+  'private-ports': {
+    level: 12,
+    help: '[Published ports that admit only private networks](deploying.md#who-may-connect), and load balancers without node ports.',
+  },
+  'public-tunnels': {
+    level: 12,
+    help: '[WireGuard between nodes that share a public subnet](../operating/wireguard.md#public-subnets).',
+  },
   'single-writers': {
     level: 12,
     help: 'A single replica [takes turns](../guides/storage.md#updating-a-deployment) on a local claim too, and overlaps its predecessor only if both allow two writers.',

@@ -32,6 +32,10 @@ const boolean = oneOf('true', 'false');
 const count: Value = { pattern: /^\d+$/, expected: 'a whole number' };
 const ipv4: Value = { pattern: /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/, expected: 'an IPv4 address' };
 const path: Value = { pattern: /^\//, expected: 'a path that starts with /' };
+const portList: Value = {
+  pattern: /^(none|\d+\/(TCP|UDP)(,\d+\/(TCP|UDP))*)$/,
+  expected: '"none" or a list such as 25/TCP,53/UDP',
+};
 const replicas: Value = { pattern: /^(\d+|majority)$/, expected: 'a whole number or "majority"' };
 const time: Value = { pattern: /^\d{4}-\d\d-\d\dT/, expected: 'a time such as 2030-01-31T12:00:00Z' };
 const text: Value = { pattern: /^/, expected: 'text' };
@@ -359,6 +363,10 @@ export const keyTable = {
     is: 'annotation', on: ['Lease'], setBy: 'node', restore: 'keep', needs: null,
     help: "Why the node can't fence this [scheduled run](../guides/schedules.md#when-a-node-is-lost).",
   },
+  'old-public-ports': {
+    is: 'annotation', on: ['Service'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'The ports that a rollback has left [open by the old default](deploying.md#ports-from-before-0120).',
+  },
   'one-off': {
     is: 'label', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It belongs to `shoal compose run` or `data`, or to a scheduled command.',
@@ -406,6 +414,14 @@ export const keyTable = {
   'public-address': {
     is: 'annotation', on: ['Node'], setBy: 'administrator', value: ipv4, restore: 'drop', needs: null,
     help: 'The address to [publish in DNS](../guides/rented-servers.md).',
+  },
+  'public-host': {
+    is: 'annotation', on: ['Service'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: "The compose service has [`x-shoal.public`](deploying.md#the-hosts-network).",
+  },
+  'public-ports': {
+    is: 'annotation', on: ['Service'], setBy: 'user', value: portList, restore: 'keep', needs: null,
+    help: "The only ports of a load balancer that [admit everyone](../guides/networking.md#access-from-outside).",
   },
   'reached-limits': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,

@@ -262,7 +262,7 @@ export interface Service extends KubeObject {
     readonly internalTrafficPolicy?: string; readonly externalTrafficPolicy?: string;
     readonly trafficDistribution?: string; readonly healthCheckNodePort?: number;
     readonly loadBalancerIP?: string; readonly loadBalancerClass?: string;
-    readonly loadBalancerSourceRanges?: readonly string[];
+    readonly loadBalancerSourceRanges?: readonly string[]; readonly allocateLoadBalancerNodePorts?: boolean;
   };
   readonly status?: {
     readonly loadBalancer?: {

@@ -7,7 +7,21 @@ export interface TrafficPort {
   apply(routes: readonly Route[]): void;
 }
 
-export interface Route {
+/** How a route treats clients outside the cluster. Nodes and pods pass every list, and without one everyone does. */
+export interface RouteAccess {
+  /** Who may use the external addresses that have no source ranges of their own. */
+  readonly clients?: readonly Subnet[];
+  readonly nodePortClients?: readonly Subnet[];
+  readonly healthCheckClients?: readonly Subnet[];
+  /** A node that serves the port on its own address does so on its private addresses too, such as a VPN's. */
+  readonly coversPrivateAddresses?: boolean;
+  /** The port was open before Shoal obeyed the host's rules for Docker's ports, and its owner hasn't touched it since. */
+  readonly skipsDockerRules?: boolean;
+  /** The backends admit clients by address, so not even a private client may appear with a node's. */
+  readonly checksClients?: boolean;
+}
+
+export interface Route extends RouteAccess {
   /** namespace/name:port, for people. */
   readonly name: string;
   readonly protocol: 'TCP' | 'UDP';
@@ -49,4 +63,6 @@ export interface ExternalAddress {
   readonly ipv6SourceRanges?: readonly string[];
   /** From `spec.externalIPs`, so it yields to an address that a load balancer has granted. */
   readonly isExternalIP?: boolean;
+  /** It stands for the host's private addresses too. */
+  readonly withPrivateAddresses?: boolean;
 }

@@ -540,6 +540,14 @@ export const problemKinds = {
     fix: 'Set them in the workload, or give the namespace a LimitRange with defaults.',
     page: 'reference/access.md#confinement',
   },
+  PortOpenByDefault: {
+    severity: 'warning',
+    headline: '% is open to everyone',
+    rest: 'Services have this problem. See `kubectl get services -A`.',
+    meaning: 'A compose service publishes a port to everyone, only because that was the default before 0.12.0.',
+    fix: 'Put `0.0.0.0:` or a private address before the port, and deploy.',
+    page: 'reference/deploying.md#ports-from-before-0120',
+  },
   Pressure: {
     severity: 'fault',
     headline: '% is short of resources',
@@ -571,6 +579,14 @@ export const problemKinds = {
     meaning: 'A compose project was last deployed by an older release, so other namespaces reach all its services.',
     fix: 'Deploy it again, or label its namespace `shoal.dev/closed=false`.',
     page: 'guides/isolation.md#network',
+  },
+  PublicHostNetwork: {
+    severity: 'warning',
+    headline: '% listens on a public address',
+    rest: more.applications,
+    meaning: 'A compose service with `network_mode: host` runs on a node with a public address.',
+    fix: 'Publish `ports` instead, or accept it with `x-shoal: {public: true}`.',
+    page: 'reference/deploying.md#the-hosts-network',
   },
   QuorumInOneDomain: {
     severity: 'advice',
@@ -712,6 +728,14 @@ export const problemKinds = {
     meaning: 'Only one member votes, because the others are behind different NATs.',
     fix: 'Add a member that all others can connect to.',
     page: 'operating/wireguard.md',
+  },
+  TrafficNotEncrypted: {
+    severity: 'warning',
+    headline: 'Pod traffic is not encrypted',
+    rest: null,
+    meaning: 'Pod traffic between nodes with public addresses goes in clear text.',
+    fix: 'Finish the upgrade, install `wireguard-tools`, allow 51871/UDP, or change the backend, as the message says.',
+    page: 'operating/wireguard.md#public-subnets',
   },
   Unreachable: {
     severity: 'critical',

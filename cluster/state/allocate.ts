@@ -156,6 +156,8 @@ function withNodePorts(
     if (why === null) continue;
     return invalid(key, `spec.ports[${at}].nodePort`, `Invalid value: ${port.nodePort}: ${why}`);
   }
+  // The API refuses this before feature level 12, so no older entry has it.
+  if (!allocatesNodePorts(service.spec)) return service;
   const taken = new Set(nodePortsOf(service)), given: ServicePort[] = [];
   for (const [at, port] of ports.entries()) {
     const nodePort = port.nodePort || keptNodePort(port, before, ports) || sharedNodePort(port, given)
@@ -167,6 +169,11 @@ function withNodePorts(
     given.push(port.nodePort === nodePort ? port : { ...port, nodePort });
   }
   return { ...service, spec: { ...service.spec, ports: given } };
+}
+
+/** Whether a port that names no node port gets one. */
+export function allocatesNodePorts(spec: { readonly type?: unknown; readonly allocateLoadBalancerNodePorts?: unknown }): boolean {
+  return spec.type !== 'LoadBalancer' || spec.allocateLoadBalancerNodePorts !== false;
 }
 
 function wrongNodePort(tables: Allocations, key: ObjectKey, { nodePort = 0 }: ServicePort): string | null {

@@ -26,7 +26,14 @@ import type { AcmeFlags } from './ingress/acme-flags.ts';
 import { addDnsFlags, dnsRequest } from './ingress/dns-flags.ts';
 import type { DnsFlags } from './ingress/dns-flags.ts';
 import { awaitDnsProgram, installDns, planDns, uninstallDns } from '../admin/ingress/dns-installation.ts';
-import { addressesOf, install, installedAcme, obstacleOf, uninstall } from '../admin/ingress/installation.ts';
+import {
+  addressesOf,
+  install,
+  installedAcme,
+  obstacleOf,
+  listPublicPorts,
+  uninstall,
+} from '../admin/ingress/installation.ts';
 import { ingressClass, ingressManifest, ingressNamespace, traefikImage } from '../admin/ingress/manifest.ts';
 import { hidesMiddleware } from '../admin/ingress/open-requests.ts';
 import { releaseDomain } from '../admin/ingress/release.ts';
@@ -160,6 +167,7 @@ async function enable(givenArgs: readonly string[], flags: EnableFlags): Promise
       ? `Installed Traefik with the default IngressClass, ${className}.`
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );
+  await listPublicPorts(client);
   if (acme) console.log(`Ingresses annotated with ${tlsAcmeAnnotation}=true get certificates from ${acme.directory}.`);
   else if (await asksForCertificates(client))
     console.log('Warning: some Ingresses ask for certificates, but none is ordered or renewed without --acme EMAIL.');

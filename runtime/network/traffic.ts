@@ -135,7 +135,7 @@ export function createTraffic(options: TrafficOptions): Traffic {
     kernel?.apply({ plan, routes, pods: guarded, bridged: leases !== null, listeners, ipv6Ports, shortcuts, refused });
     const relayed = relayedRoutes(relayAddress, routes, pods);
     proxy.apply(isLoopback(relayAddress) ? relayed : forAllowedClients(relayed, plan));
-    serveHealthChecks(routes);
+    serveHealthChecks(routes, plan.nodes);
   }
 
   return {

@@ -77,7 +77,9 @@ function serverOf(name, release) {
     image: `shop/${name}:${version}`,
     expose: ['80'],
     ...(sites > 0 && { 'x-shoal': { domain: domains[name] } }),
-    ...(hasPort && { ports: [{ mode: 'ingress', target: 80, published: '8080', protocol: 'tcp' }] }),
+    ...(hasPort && {
+      ports: [{ mode: 'ingress', target: 80, published: '8080', protocol: 'tcp', host_ip: '0.0.0.0' }],
+    }),
     ...(Object.keys(update).length > 0 && { deploy: { update_config: update } }),
     depends_on: {
       ...(!isIndependent && needsDb),

@@ -18,6 +18,7 @@ import { slicesOfService } from '../../../cluster/state/network/service-slices.t
 import type { State } from '../../../cluster/state/state.ts';
 import { candidatesOf, choose } from './backends.ts';
 import type { Candidate, Preference } from './backends.ts';
+import { accessTo } from './clients.ts';
 import type { Viewpoint } from './viewpoint.ts';
 
 /** Whatever its value, this label leaves the Service to another proxy. */
@@ -99,6 +100,7 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
     backends: choose(candidates, preferences(service, from)),
     ...internal || external ? { local: { internal, external, backends: choose(own, [isReady]) } } : {},
     ...addresses.length > 0 ? { externalAddresses: addresses } : {},
+    ...accessTo(service, port),
     ...handover === undefined ? {} : { handover },
     ...affinitySeconds === undefined ? {} : { affinitySeconds },
     ...service.metadata.annotations?.[allPortsAnnotation] === 'true' && port === spec.ports?.[0] ? { allPorts: true } : {},

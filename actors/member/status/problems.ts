@@ -21,6 +21,7 @@ import { ingressLoadProblems } from './ingress/load-problems.ts';
 import { domainsOf, natSitesOf, nodeOf } from './nodes/member-nodes.ts';
 import { memoryProblems } from './memory/memory-problems.ts';
 import { closedNamespaceProblems } from './network/closed-problems.ts';
+import { exposureProblems } from './network/exposure-problems.ts';
 import { networkProblems } from './network/network-problems.ts';
 import { notificationProblems } from './notification-problems.ts';
 import type { LivenessOf, MemberStatus } from './status.ts';
@@ -67,6 +68,7 @@ export function problemsOf(
     ...from('chores', () => choreProblems(state)),
     ...from('memory', () => memoryProblems(state, sorted)),
     ...from('network', () => networkProblems(state)),
+    ...from('exposure', () => exposureProblems(state)),
     ...from('ingress load', () => ingressLoadProblems(state)),
     ...from('closed namespaces', () => closedNamespaceProblems(state)),
     ...from('settings', () => settingProblems(state)),

@@ -30,6 +30,7 @@ import { checkPreview, checkVolumeSizes } from './previews.ts';
 import { oneDefault, ranked } from './priority.ts';
 import { checkProtection } from './protection.ts';
 import { noteRescheduling } from './rescheduling.ts';
+import { checkPublicPorts } from './public-ports.ts';
 import { checkServiceAddresses, reserveBalancerPorts } from './service-addresses.ts';
 import { withServiceAccount } from './serviceaccount.ts';
 import { warnOfSingleNodeClaim } from './single-node-claims.ts';
@@ -66,6 +67,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PersistentVolumeClaimResize', validate: checkClaimResize },
   { name: 'PodResize', validate: checkPodResize },
   { name: 'RuntimeClass', mutate: withRuntimeClass, validate: checkOverhead },
+  { name: 'PublicPorts', validate: checkPublicPorts },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },

@@ -10,7 +10,7 @@ import type { ConfigMap } from '../types.ts';
 import { formatIpv6, parseIpv6Range } from '../values/ipv6.ts';
 
 /**
- * `adaptive` routes directly within a LAN where that works, and uses WireGuard elsewhere. `wireguard` always does.
+ * `adaptive` routes directly on a private LAN where that works, and uses WireGuard elsewhere. `wireguard` always does.
  * `auto` routes directly within a LAN and uses VXLAN elsewhere. `vxlan` always does.
  */
 export const networkBackends = ['adaptive', 'wireguard', 'auto', 'vxlan'] as const;

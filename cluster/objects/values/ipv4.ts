@@ -61,9 +61,17 @@ export function isPrivate(ip: string): boolean {
   return privateRanges.some((range) => contains(range, ip));
 }
 
-const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'].flatMap(
-  (text) => parseSubnet(text) ?? [],
-);
+/** Whether it is an address that the internet may route to. */
+export function isPublic(ip: string): boolean {
+  return isIpv4(ip) && !isPrivate(ip) && !isLoopback(ip) && !ip.startsWith('169.254.');
+}
+
+export const privateRanges: readonly Subnet[] = [
+  '10.0.0.0/8',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '100.64.0.0/10',
+].flatMap((text) => parseSubnet(text) ?? []);
 
 export function firstAddress(subnet: Subnet): string {
   return formatAddress(subnet.base + 1);

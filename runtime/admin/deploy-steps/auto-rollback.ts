@@ -154,7 +154,7 @@ async function undo(failed: FailedDeployment, rollback: AutomaticRollback, data:
   // Going back deletes no volume, so what needs consent is only the reverse of what the deployment did.
   const flags = { ...failed.flags, services: [], forceRecreate: false, prune: false, yes: true };
   const { resumes = [] } = rollback.store.get().operation ?? {};
-  let next = await prepareRollback(rollback, flags);
+  let next = await prepareRollback(rollback, flags, attempt.facts.installed);
   // Find a refusal before the data changes.
   if (data !== null) await release(client, { ...next, isPlanShown: true }, { ...flags, dryRun: true });
   const asideNote = data === null ? '' : await restoreData(failed, rollback, data);

@@ -2,6 +2,7 @@
 // here, and so runs with the values that last worked.
 
 import type { Operation } from '../../../cluster/objects/records/projects/releases.ts';
+import { withoutReopening } from '../deploy/changes/port-access.ts';
 import { withoutOneOffs } from '../deploy/releases/migrations.ts';
 import type { ReleaseStore } from '../deploy/releases/release-store.ts';
 import type { Releases } from '../deploy/releases/releases.ts';
@@ -49,5 +50,9 @@ export function withChosenValues(next: NextRelease, choice: { keeps: boolean; re
     );
   if (choice.restoresData && renewed.length > 0)
     warn(`if the data itself holds a password from ${names}, as a database does, it may be the older one`);
-  return { ...next, whole: { ...whole, units }, plan: { ...next.plan, units: withoutOneOffs(units) } };
+  const planned = withoutReopening(
+    withoutOneOffs(units),
+    next.plan.units.flatMap(({ network }) => network),
+  );
+  return { ...next, whole: { ...whole, units }, plan: { ...next.plan, units: planned } };
 }

@@ -1,10 +1,12 @@
 // `shoal deploy --rollback`: deploys an earlier release again. With --data, restores its data first.
 
 import type { Operation } from '../../../cluster/objects/records/projects/releases.ts';
+import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { PatientClient } from '../deploy/live/client.ts';
 import { listPoints } from '../backup/points.ts';
 import type { PointScope } from '../backup/points.ts';
 import { withExternalsNoted } from '../deploy/changes/externals.ts';
+import { withoutReopening } from '../deploy/changes/port-access.ts';
 import { createImageReader } from '../deploy/images/image-configs.ts';
 import { findIn } from '../deploy/live/installed.ts';
 import { withoutOneOffs } from '../deploy/releases/migrations.ts';
@@ -12,7 +14,7 @@ import { hasSwitched } from '../deploy/releases/operation.ts';
 import { preflight } from '../deploy/preflight/preflight.ts';
 import { openReleases } from '../deploy/releases/release-store.ts';
 import type { ReleaseStore } from '../deploy/releases/release-store.ts';
-import { codeOrderOf, migrationsCrossed } from '../deploy/releases/releases.ts';
+import { codeOrderOf, deployedUnits, migrationsCrossed } from '../deploy/releases/releases.ts';
 import type { Release } from '../deploy/releases/releases.ts';
 import { refuse } from '../deploy/request.ts';
 import { checkDirection, missingParts } from '../deploy/releases/rollback-checks.ts';
@@ -140,13 +142,21 @@ async function rollbackError(rollback: Rollback, { text }: ReleaseFailure, flags
 
 /**
  * Plans the target without its one-off services, because rerunning an old migration could damage the data. Rejects if
- * something that it needs is gone.
+ * something that it needs is gone. It opens no port that is private now, or was among the objects `beforeAttempt`.
  */
-export async function prepareRollback(rollback: Rollback, flags: DeployFlags): Promise<NextRelease> {
+export async function prepareRollback(
+  rollback: Rollback,
+  flags: DeployFlags,
+  beforeAttempt?: readonly KubeObject[],
+): Promise<NextRelease> {
   const { client, project, namespace, store, target } = rollback;
   const facts = await askCluster(client, namespace);
   const whole = { namespace, claims: [], units: await withExternalsNoted(client, target.units, facts.installed) };
-  const plan = { ...whole, units: withoutOneOffs(whole.units) };
+  const present = [
+    ...deployedUnits(store.get()).flatMap(({ network }) => network),
+    ...(beforeAttempt ?? facts.installed),
+  ];
+  const plan = { ...whole, units: withoutReopening(withoutOneOffs(whole.units), present) };
   const checks = { isThorough: flags.to !== undefined, timeoutMs: flags.timeout, step: computer().console.error };
   refuse(await missingParts(client, plan, facts, checks));
   refuse(await preflight(client, plan, facts));

@@ -8,6 +8,9 @@ import type { ImageReader } from './images/image-configs.ts';
 import { findIn } from './live/installed.ts';
 import { keepingPods } from './changes/kept-pods.ts';
 import { preflight, tryPlan } from './preflight/preflight.ts';
+import { balancersIn, portRefusals } from './changes/port-access.ts';
+import { readReleases } from './releases/release-store.ts';
+import { deployedUnits } from './releases/releases.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
@@ -59,8 +62,18 @@ export async function draftOf(
 export async function checkDraft(client: Client, request: Request): Promise<Draft> {
   const draft = await draftOf(client, request);
   refuse(draft.refusals.filter((finding) => concerns(request, draft.keyOf(finding))));
-  refuse(await preflight(client, askedPart(draft.plan, request), draft.facts));
+  const plan = askedPart(draft.plan, request);
+  await checkPorts(client, request, plan, draft.facts);
+  refuse(await preflight(client, plan, draft.facts));
   return draft;
+}
+
+/** The last release counts too, since `compose down` removes a service's objects. */
+async function checkPorts(client: Client, { project }: Request, plan: Plan, facts: ClusterFacts): Promise<void> {
+  const { units, namespace } = plan;
+  if (balancersIn(units.flatMap(({ network }) => network)).length === 0) return;
+  const before = deployedUnits(await readReleases(client, namespace)).flatMap(({ network }) => network);
+  refuse(portRefusals({ project, units, known: [...before, ...facts.installed], level: facts.level }));
 }
 
 /** Whether a finding about this key matters to the request: it is about the whole project, or a service that was asked for. */

@@ -3,6 +3,7 @@
 import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { publicPortsAnnotation } from '../../../cluster/objects/network/public-ports.ts';
 import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
@@ -40,6 +41,11 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
   for (const object of ingressManifest({ ...options, isDefault })) await apply(client, object);
   if (options.acme === null) await client.delete(acmeConfigMap);
   return isDefault;
+}
+
+/** Has visitors pass the hosts' rules for Docker's ports. An upgrade leaves this out, since those may close the sites. */
+export async function listPublicPorts(client: Client): Promise<void> {
+  await client.patch(ingressService, { metadata: { annotations: { [publicPortsAnnotation]: '80/TCP,443/TCP' } } });
 }
 
 export async function mayBeDefault(client: Client): Promise<boolean> {

@@ -2,12 +2,15 @@
 
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { audienceOf, portsFor } from '../../../cluster/objects/network/public-ports.ts';
+import type { Audience } from '../../../cluster/objects/network/public-ports.ts';
 import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
-import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Pod, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import { listOneOffs, oneOffLabel } from '../../admin/compose/one-off-pod.ts';
 import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { ProjectFlags } from '../../admin/compose/project.ts';
 import { historyOf } from '../../admin/compose/runs.ts';
+import { balancersIn, howToOpen } from '../../admin/deploy/changes/port-access.ts';
 import { kinds, serviceOf } from '../../admin/deploy/live/installed.ts';
 import { computer } from '../../client/computer.ts';
 import { table } from '../../client/table.ts';
@@ -65,7 +68,7 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
       Service: name,
       Image: textAt(listAt(pod?.spec ?? templateOf(workloads), 'containers')[0], 'image').replace(/@.*/, ''),
       Node: pod?.spec.nodeName ?? '',
-      Ports: own.flatMap(portsOf).join(', '),
+      Ports: own.flatMap((each) => portsOf(each, pod)).join(', '),
       Publishers: pod === undefined ? [] : publishersOf(pod, own),
       LastEnded: end === undefined ? '' : `${ageText(computer().wallMs() - Date.parse(end.at))} ago: ${end.cause}`,
       LastEndedAt: end?.at ?? '',
@@ -88,6 +91,14 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
       ? new Set(rows.map((row) => row[flags.services ? 'Service' : 'Name']))
       : formatted(rows, flags.format);
   for (const line of lines) computer().console.log(line);
+  const isForPeople = flags.format === 'table' && !flags.services && !flags.quiet;
+  const shown = balancersIn(doors.flatMap(({ items }) => items)).filter((each) =>
+    services.some(({ name, label }) => label === serviceOf(each) && rows.some((row) => row['Service'] === name)),
+  );
+  if (isForPeople && shown.some((each) => portsFor(each, 'private').length > 0))
+    computer().console.error(
+      `A private port admits private networks, nodes and pods. To admit everyone, ${howToOpen}.`,
+    );
 }
 
 export function formatted(rows: readonly Record<string, unknown>[], format: string): string[] {
@@ -135,12 +146,21 @@ const balancedPortsOf = (object: KubeObject): readonly unknown[] =>
 
 const templateOf = ([workload]: readonly KubeObject[]): unknown => at(workload, 'spec.template.spec');
 
-function portsOf(object: KubeObject): string[] {
-  return [
-    ...listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host') || '80/tcp'),
-    ...balancedPortsOf(object).map((port) => `${numberAt(port, 'port')}/${textAt(port, 'protocol').toLowerCase()}`),
-  ];
+function portsOf(object: KubeObject, pod: Pod | undefined): string[] {
+  const published = (balancedPortsOf(object) as ServicePort[]).map((port) => {
+    const audience =
+      pod?.spec.hostNetwork === true ? "host's firewall" : audienceWords[audienceOf(object as Service, port)];
+    return `${port.port}/${textAt(port, 'protocol').toLowerCase()} (${audience})`;
+  });
+  return [...listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host') || '80/tcp'), ...published];
 }
+
+const audienceWords: Readonly<Record<Audience, string>> = {
+  private: 'private',
+  public: 'public',
+  listed: 'source ranges',
+  oldDefault: 'public by the old default',
+};
 
 function conditionWithoutPods([workload]: readonly KubeObject[]): Condition {
   const isWanted = workload?.kind === 'Deployment' && numberAt(workload, 'spec.replicas') !== 0;

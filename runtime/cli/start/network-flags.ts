@@ -39,7 +39,7 @@ export function addNetworkFlags(command: Command): Command {
     .addOption(
       new Option(
         '--pod-network <backend>',
-        'wireguard encrypts pod traffic even within a LAN (default: adaptive)',
+        'wireguard encrypts pod traffic even on a private LAN (default: adaptive)',
       ).choices(networkBackends),
     )
     .option('--pod-mtu <bytes>', "lowers the pods' MTU in a new cluster (default: the interface's minus 60)", podMtu)

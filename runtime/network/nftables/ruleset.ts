@@ -4,6 +4,7 @@ import { firstAddress, formatAddress } from '../../../cluster/objects/values/ipv
 import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import { defaultNetworkAccess } from '../../../cluster/objects/network/network-access.ts';
 import type { NetworkAccess } from '../../../cluster/objects/network/network-access.ts';
+import { probeAddress } from '../../../cluster/objects/network/node-network.ts';
 import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { bridgePrefix, dnsMark, dnsServerPort, lostMark, masqueradeMark, vxlanPort } from '../podnetwork/names.ts';
@@ -16,6 +17,7 @@ import { holdRules, holdSets } from './holds.ts';
 import type { Hold } from './holds.ts';
 import { rangeElements } from './literals.ts';
 import { externalClientRules, outsideObjects } from './outside.ts';
+import { markingOutside, outsiderObjects, outsiderSourceRules } from './outsiders.ts';
 import { podObjects } from './pods.ts';
 import type { AddressedPod } from './pods.ts';
 import { serviceObjects } from './services.ts';
@@ -29,6 +31,8 @@ export interface RulesetInput {
   readonly bridge: string;
   /** The bridge's subnet. Null if this node has no bridge. */
   readonly subnet: Subnet | null;
+  /** The node's subnet, which other nodes route to it even without a bridge. */
+  readonly routedSubnet?: Subnet | null | undefined;
   /** The node has a loopback address, as in `shoal dev`, and so doesn't own the host's other addresses. */
   readonly onLoopback: boolean;
   readonly hasTunnel: boolean;
@@ -70,6 +74,7 @@ export function ruleset(input: RulesetInput): readonly TableObject[] {
     ...(input.balancerIPs === undefined ? [] : [set('balancer-ips', 'ipv4_addr', input.balancerIPs)]),
     set('lost-pods', 'ipv4_addr', input.refused ?? []),
     ...podObjects(pods),
+    ...outsiderObjects(routes, subnet ?? input.routedSubnet ?? null),
     ...natChains(input),
     ...filterChains(input),
     ...guardChains(input),
@@ -95,6 +100,11 @@ function nodeObjects(nodes: readonly NetworkNode[]): NodeObjects {
   const sets = [
     set('all-pods', ranges, rangeElements(subnets)),
     set('gateways', 'ipv4_addr', subnets.map(firstAddress)),
+    set(
+      'probe-addresses',
+      'ipv4_addr',
+      subnets.flatMap((each) => probeAddress(each) ?? []),
+    ),
     set(
       'nodes',
       'ipv4_addr',
@@ -137,6 +147,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
       ),
       ...(onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`]),
       `${toThisHost} jump host-ports`,
+      'ip daddr @private-ranges fib daddr type local meta l4proto . th dport vmap @private-ports',
       ...(input.shortcuts === undefined ? [] : shortcutRules(input.shortcuts)),
     ]),
     chain(
@@ -145,7 +156,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
         // The pods of another peer on this host follow that peer's table.
         `iifname "${bridgePrefix}*" iifname != "${bridge}" return`,
         ...externalClientRules(access),
-        'jump dispatch',
+        ...markingOutside('jump dispatch'),
       ],
       'nat hook prerouting priority -100',
     ),
@@ -154,6 +165,7 @@ function natChains(input: RulesetInput): readonly TableObject[] {
       'postrouting',
       [
         'oif lo return',
+        ...outsiderSourceRules,
         `ct mark and ${masqueradeMark} != 0 masquerade fully-random`,
         // A pod that reaches itself through a Service would discard packets from its own address.
         'ct status dnat ip saddr . ip daddr @hairpin masquerade',

@@ -5,6 +5,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 import { isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { Backend, Route } from '../../../cluster/ports/traffic.ts';
 import { masqueradeMark, shortHash } from '../podnetwork/names.ts';
 import { rangeSet } from './literals.ts';
@@ -35,6 +36,7 @@ function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
     unserved: string[] = [];
   const frontends = new Map<string, string>(),
     nodePorts = new Map<string, string>();
+  const privatePorts = new Map<string, string>();
   for (const { isServed, internal, nodePort, external } of all) {
     const addresses = external.filter(({ ip }) => !clusterIPs.has(ip));
     if (!isServed) {
@@ -44,6 +46,8 @@ function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
     frontends.set(internal.key, internal.element);
     if (nodePort !== null) nodePorts.set(nodePort.key, nodePort.element);
     for (const { key, element } of addresses) if (!frontends.has(key)) frontends.set(key, element);
+    for (const { key, element } of addresses.flatMap(({ anyPrivate }) => anyPrivate ?? []))
+      if (!privatePorts.has(key)) privatePorts.set(key, element);
   }
   return [
     elementMap('services', frontendType, [...frontends.values()]),
@@ -53,6 +57,7 @@ function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
       all.flatMap(({ isServed, allPorts }) => (isServed ? (allPorts ?? []) : [])),
     ),
     elementMap('node-ports', 'inet_proto . inet_service', [...nodePorts.values()]),
+    elementMap('private-ports', 'inet_proto . inet_service', [...privatePorts.values()]),
     set('cluster-ips', 'ipv4_addr', clusterIPs),
     set('no-endpoints', frontendType, unserved),
   ];
@@ -76,7 +81,7 @@ interface Frontends {
   readonly internal: Entry;
   readonly allPorts: string | null;
   readonly nodePort: Entry | null;
-  readonly external: readonly (Entry & { readonly ip: string })[];
+  readonly external: readonly (Entry & { readonly ip: string; readonly anyPrivate: Entry | null })[];
 }
 
 const rulesOf = memoize((route: Route): RouteRules => {
@@ -90,23 +95,39 @@ const rulesOf = memoize((route: Route): RouteRules => {
   const entry = (key: string, verdict: string): Entry => ({ key, element: `${key} : ${verdict}` });
   const frontend = (ip: string): string => `${ip} . ${protocol} . ${route.port}`;
   const { internal, external } = verdicts(id, route, add);
+  const onlyFor = (door: string, clients: readonly Subnet[] | undefined): string =>
+    clients === undefined ? external : `goto ${add(chain(`${door}-${id}`, admitting(clients, external)))}`;
   const addresses = (route.externalAddresses ?? [])
     .filter(({ ip }) => !isLoopback(ip))
-    .map(({ ip, sourceRanges }) => {
+    .map(({ ip, sourceRanges, withPrivateAddresses }) => {
       const allowed = sourceRanges?.length ? [`ip saddr ${rangeSet(sourceRanges)} ${external}`] : [];
-      const verdict = sourceRanges === null ? external : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
-      return { ip, ...entry(frontend(ip), verdict) };
+      const verdict =
+        sourceRanges === null
+          ? onlyFor('clients', route.clients)
+          : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
+      const anyPrivate = withPrivateAddresses ? entry(`${protocol} . ${route.port}`, verdict) : null;
+      return { ip, anyPrivate, ...entry(frontend(ip), verdict) };
     });
   const frontends = {
     clusterIP: route.clusterIP,
     isServed: route.backends.length > 0,
     internal: entry(frontend(route.clusterIP), internal),
     allPorts: route.allPorts ? `${route.clusterIP} : goto ${add(chain(`any-${id}`, anyPortRules(route)))}` : null,
-    nodePort: route.nodePort > 0 ? entry(`${protocol} . ${route.nodePort}`, external) : null,
+    nodePort:
+      route.nodePort > 0
+        ? entry(`${protocol} . ${route.nodePort}`, onlyFor('node-clients', route.nodePortClients))
+        : null,
     external: addresses,
   };
   return { frontends, objects: frontends.isServed ? [...objects.values()] : [] };
 });
+
+/** Rules that pass nodes, pods and these clients on, and drop the rest. */
+function admitting(clients: readonly Subnet[], verdict: string): readonly string[] {
+  const listed = clients.length > 0 ? [`ip saddr ${rangeSet(clients)}`] : [];
+  const matches = [...listed, 'ip saddr @all-pods', 'ip saddr @nodes', 'fib saddr type local'];
+  return [...matches.map((match) => `${match} ${verdict}`), 'drop'];
+}
 
 /** Adds an object to the table and returns its name. */
 type Add = (object: TableObject) => string;

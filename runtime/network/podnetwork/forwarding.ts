@@ -1,11 +1,12 @@
 // Lets the host forward pod traffic.
 //
 // Docker sets the policy of iptables' FORWARD chain to DROP, and an accept in another table can't override that.
-// So these few rules go into that chain itself, under whichever iptables backends are in use.
+// So these few rules go into that chain itself, under whichever iptables backends are in use. Connections from
+// outside pass the owner's rules in DOCKER-USER first, as those to Docker's own ports do.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { attempt, run } from '../../host/command.ts';
-import { dnsMark, masqueradeMark } from './names.ts';
+import { dnsMark, masqueradeMark, outsideMark } from './names.ts';
 import type { KernelNames } from './names.ts';
 
 export const readSysctl = (path: string): string => readFileSync(`/proc/sys/${path}`, 'utf8').trim();
@@ -22,7 +23,26 @@ type Family = 'ip' | 'ip6';
 export async function allowForwarding(names: KernelNames, hasWireguard = false): Promise<void> {
   enableSysctl('net/ipv4/ip_forward');
   await addAcceptRules(names, 'ip', hasWireguard);
+  await addDockerJump(names);
 }
+
+/** Keeps the jump above this peer's other rules, under each backend that has Docker's chain. */
+async function addDockerJump(names: KernelNames): Promise<void> {
+  const jump = dockerJump(names);
+  for (const [program, listing] of await listChain('FORWARD', 'ip')) {
+    const own = listing.split('\n').filter((line) => line.includes(names.table));
+    if (own[0]?.includes(jump) === true || (await attempt(program, ['-w', '-S', dockerChain])) === null) continue;
+    if (listing.includes(jump)) await run(program, ['-w', '-D', 'FORWARD', ...jump.split(' ')]);
+    await run(program, ['-w', '-I', 'FORWARD', ...jump.split(' ')]);
+  }
+}
+
+const dockerChain = 'DOCKER-USER';
+const marked = (mark: string): string => `-m connmark --mark ${mark}/${mark}`;
+
+/** Replies are left out. Those from another node's pod arrive on the same interface as an outsider's packets. */
+const dockerJump = ({ table }: KernelNames): string =>
+  `${marked(outsideMark)} -m conntrack --ctdir ORIGINAL -m comment --comment ${table} -j ${dockerChain}`;
 
 export async function addAcceptRules(names: KernelNames, family: Family, hasWireguard = false): Promise<void> {
   for (const [chain, rules] of acceptRules(names, family, hasWireguard)) {
@@ -38,7 +58,7 @@ export async function addAcceptRules(names: KernelNames, family: Family, hasWire
 export async function removeForwarding(names: KernelNames, family: Family = 'ip'): Promise<void> {
   for (const [chain, rules] of acceptRules(names, family, true)) {
     for (const [program, listing] of await listChain(chain, family)) {
-      for (const rule of rules) {
+      for (const rule of [...rules, dockerJump(names)]) {
         if (listing.includes(rule)) await run(program, ['-w', '-D', chain, ...rule.split(' ')]);
       }
     }
@@ -53,7 +73,6 @@ function acceptRules(
 ): ReadonlyMap<string, readonly string[]> {
   const accept = (match: string): string => `${match} -m comment --comment ${table} -j ACCEPT`;
   if (family === 'ip6') return new Map([['FORWARD', [`-i ${bridge}`, `-o ${bridge}`].map(accept)]]);
-  const marked = (mark: string): string => `-m connmark --mark ${mark}/${mark}`;
   return new Map([
     // The mark covers node ports whose endpoint is on another node.
     [

@@ -26,6 +26,10 @@ export const vxlanPort = 8472;
 export const masqueradeMark = '0x4000';
 /** Another bit: the connection was redirected from a bridge's port 53 to `dnsServerPort`. */
 export const dnsMark = '0x2000';
+/** A third: the connection comes from outside the cluster, and was redirected to a Service or a host port. */
+export const outsideMark = '0x800';
+/** What a pod sees of an outsider who came through another node. It is of a range for benchmarks, so no LAN's. */
+export const outsiderAddress = '198.18.0.1';
 /**
  * The conntrack mark of a connection to a lost pod. Rules compare all 32 bits, because any single bit may be in use by
  * another program.

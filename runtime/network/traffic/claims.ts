@@ -97,13 +97,18 @@ export function contestedListeners(
       hostPorts.map(({ hostPort, protocol }) => [portName(hostPort, protocol), `the pod at ${ip}`] as const),
     ),
   ]);
+  const onPrivateAddresses = new Set(
+    routes
+      .filter(({ externalAddresses }) => externalAddresses?.some(({ withPrivateAddresses }) => withPrivateAddresses))
+      .map(({ port, protocol }) => portName(port, protocol)),
+  );
   return protectedListeners(listeners, plan).filter(({ ip, port, protocol }) => {
     const name = portName(port, protocol),
       claimant = claims.get(name);
     if (claimant !== undefined && (ip === '' || ip === plan.self?.address)) {
       warn(`${claimant} can't have port ${name} of this node, because a program on the host uses it; ${takeoverHint}`);
     }
-    return claimant !== undefined;
+    return claimant !== undefined || onPrivateAddresses.has(name);
   });
 }
 

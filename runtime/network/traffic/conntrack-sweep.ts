@@ -47,6 +47,7 @@ const routeFrontends = memoize((route: Route): readonly (readonly [string, Reado
   const { protocol, clusterIP, port, nodePort, backends, local, externalAddresses } = route;
   const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
   if (nodePort > 0) addresses.push(`:${nodePort}`);
+  if (externalAddresses?.some(({ withPrivateAddresses }) => withPrivateAddresses)) addresses.push(`:${port}`);
   const endpoints = new Set(
     [...backends, ...(local?.backends ?? [])].map((backend) => `${backend.ip}:${backend.port}`),
   );

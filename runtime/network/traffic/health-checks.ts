@@ -3,13 +3,26 @@
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
 import { podNetworkLimits } from '../../../cluster/limits/pod-network.ts';
+import { contains, isLoopback } from '../../../cluster/objects/values/ipv4.ts';
+import type { NetworkNode } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import { isPort } from '../nftables/literals.ts';
 
 /** Returns a function that replaces the routes. An empty list closes all ports. */
-export function createHealthChecks(host: string, warn: (message: string) => void): (routes: readonly Route[]) => void {
+export function createHealthChecks(
+  host: string,
+  warn: (message: string) => void,
+): (routes: readonly Route[], nodes?: readonly NetworkNode[]) => void {
   const servers = new Map<number, Server>();
   let byPort = new Map<number, Route>();
+  let members: readonly NetworkNode[] = [];
+
+  /** The kernel's rules do the same. This covers a peer that can't load any. */
+  function admits(port: number, client: string): boolean {
+    const ranges = byPort.get(port)?.healthCheckClients;
+    if (ranges === undefined || isLoopback(client) || ranges.some((range) => contains(range, client))) return true;
+    return members.some(({ address, subnet }) => address === client || (subnet !== null && contains(subnet, client)));
+  }
 
   function listen(port: number): Server {
     const server = createServer((_, response) => {
@@ -22,6 +35,9 @@ export function createHealthChecks(host: string, warn: (message: string) => void
       });
       response.end(JSON.stringify({ service: { namespace, name }, localEndpoints, serviceProxyHealthy: true }));
     });
+    server.on('connection', (socket) => {
+      if (!admits(port, socket.remoteAddress ?? '')) socket.destroy();
+    });
     server.maxConnections = podNetworkLimits.healthCheckConnectionsMax;
     server.setTimeout(podNetworkLimits.healthCheckIdleMs);
     server.on('error', (error) => {
@@ -32,7 +48,8 @@ export function createHealthChecks(host: string, warn: (message: string) => void
     return server.listen(port, host);
   }
 
-  return (routes) => {
+  return (routes, nodes = []) => {
+    members = nodes;
     byPort = new Map(routes.map((route) => [route.healthCheck?.port ?? 0, route]));
     for (const [port, server] of servers) {
       if (byPort.has(port)) continue;

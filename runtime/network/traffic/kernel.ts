@@ -310,6 +310,7 @@ export class Kernel {
     const input = {
       bridge,
       subnet,
+      routedSubnet: wanted.plan.self?.subnet,
       onLoopback,
       hasTunnel: this.#hasTunnel,
       nodes,

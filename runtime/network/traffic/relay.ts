@@ -2,23 +2,36 @@
 // from, or all of them where the peer can't program the kernel.
 
 import { isLoopback, overlaps, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
+import type { Subnet } from '../../../cluster/objects/values/ipv4.ts';
 import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import type { ProxyRoute } from './proxy.ts';
+
+interface RelayedRoute extends ProxyRoute {
+  /** The route's list of clients for the port that is relayed. */
+  readonly admitted?: readonly Subnet[] | undefined;
+}
 
 /** `address` is where the proxy listens. `nodePort` in the result is the port to listen on. */
 export function relayedRoutes(
   address: string,
   routes: readonly Route[],
   pods: readonly AddressedPod[],
-): readonly ProxyRoute[] {
-  const services = routes.flatMap((route): readonly ProxyRoute[] => {
+): readonly RelayedRoute[] {
+  const services = routes.flatMap((route): readonly RelayedRoute[] => {
     // A client on a loopback address is on this node, where the external policy doesn't apply.
     const backends = route.local?.external === true && !isLoopback(address) ? route.local.backends : route.backends;
     const external = route.externalAddresses?.find(({ ip }) => ip === address);
-    const relayed: ProxyRoute[] = route.nodePort > 0 ? [{ ...route, backends }] : [];
-    if (external) relayed.push({ ...route, backends, nodePort: route.port, sourceRanges: external.sourceRanges });
+    const relayed: RelayedRoute[] = route.nodePort > 0 ? [{ ...route, backends, admitted: route.nodePortClients }] : [];
+    if (external)
+      relayed.push({
+        ...route,
+        backends,
+        nodePort: route.port,
+        sourceRanges: external.sourceRanges,
+        admitted: route.clients,
+      });
     return relayed;
   });
   const hostPorts = pods.flatMap(({ ip, hostPorts: all }) =>
@@ -37,21 +50,26 @@ export function relayedRoutes(
   return [...hostPorts, ...services];
 }
 
-/** Applies the cluster's `externalSourceRanges`, on top of a Service's own ranges. */
+/** Applies the route's list of clients and the cluster's `externalSourceRanges`, on top of a Service's own ranges. */
 export function forAllowedClients(
-  routes: readonly ProxyRoute[],
+  routes: readonly RelayedRoute[],
   { access, nodes }: NetworkPlan,
 ): readonly ProxyRoute[] {
-  if (!access?.externalSourceRanges) return routes;
-  const allowed = [
-    ...access.externalSourceRanges,
-    ...nodes.flatMap(({ address }) => parseSubnet(`${address}/32`) ?? []),
-  ];
+  const lists = (route: RelayedRoute): (readonly Subnet[])[] =>
+    [route.admitted ?? null, access?.externalSourceRanges ?? null].filter((list) => list !== null);
+  if (routes.every((route) => lists(route).length === 0)) return routes;
+  const ofNodes = nodes.flatMap(({ address }) => parseSubnet(`${address}/32`) ?? []);
   return routes.map((route) => ({
     ...route,
-    sourceRanges:
-      route.sourceRanges?.flatMap((own) =>
-        allowed.filter((range) => overlaps(range, own)).map((range) => (range.size < own.size ? range : own)),
-      ) ?? allowed,
+    sourceRanges: lists(route)
+      .map((list) => [...list, ...ofNodes])
+      .reduce(intersection, route.sourceRanges ?? null),
   }));
+}
+
+function intersection(ranges: readonly Subnet[] | null, allowed: readonly Subnet[]): readonly Subnet[] {
+  if (ranges === null) return allowed;
+  return ranges.flatMap((own) =>
+    allowed.filter((range) => overlaps(range, own)).map((range) => (range.size < own.size ? range : own)),
+  );
 }

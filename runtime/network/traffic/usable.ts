@@ -70,6 +70,9 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     return !nodeAddresses.has(ip) || !isReserved(around, route.protocol, route.port, `Service ${route.name}`);
   }
 
+  const widened = (route: Route, address: ExternalAddress): ExternalAddress =>
+    route.coversPrivateAddresses && address.ip === hostIP ? { ...address, withPrivateAddresses: true } : address;
+
   function usablePart(route: Route): Route | null {
     if (!isWellFormed(route)) return null;
     const { local, externalAddresses = [], protocol, nodePort, name } = route;
@@ -80,7 +83,9 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
         .filter((backend) => isReachable(route, backend))
         .map(redirected)
         .map(shortened),
-      externalAddresses: externalAddresses.filter((address) => mayRedirect(route, address)),
+      externalAddresses: externalAddresses
+        .filter((address) => mayRedirect(route, address))
+        .map((address) => widened(route, address)),
       ...(local === undefined
         ? {}
         : { local: { ...local, backends: local.backends.filter(isEndpoint).map(shortened) } }),

@@ -24,7 +24,7 @@ const fileOf = (version) => ({
     },
     web: {
       ...running('httpd -f -p 8000'),
-      ports: ['8000:8000'],
+      ports: ['0.0.0.0:8000:8000'],
       'x-shoal': { domain: 'shop.example.com' },
       environment: { VERSION: version },
       secrets: [{ source: 'key', uid: '33', mode: 0o400 }],

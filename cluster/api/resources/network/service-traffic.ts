@@ -71,6 +71,8 @@ function validateLoadBalancer(errors: Errors, spec: Spec, old: Spec | null): voi
       'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)',
     );
   }
+  if (spec.allocateLoadBalancerNodePorts === false && !balanced)
+    forbidden(errors, 'spec.allocateLoadBalancerNodePorts', onlyLoadBalancer);
   if (loadBalancerIP) validateExternalIp(errors, 'spec.loadBalancerIP', loadBalancerIP);
   const path = 'spec.loadBalancerClass';
   if (name !== undefined && !balanced) forbidden(errors, path, onlyLoadBalancer);

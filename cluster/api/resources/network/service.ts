@@ -6,6 +6,7 @@ import type { Resource } from '../../model/resource.ts';
 import type { KubeObject, Service, ServicePort } from '../../../objects/types.ts';
 import { ageColumn, formatLabels, nameColumn, orNone, text, wide } from '../shared/columns.ts';
 import { kind, statusStrategy, withStatus } from '../shared/kind.ts';
+import { allocatesNodePorts } from '../../../state/allocate.ts';
 import { needsHealthCheck } from '../../../state/health-check-ports.ts';
 import { isExternallyAccessible } from './service-traffic.ts';
 import { validateService } from './servicevalidate.ts';
@@ -14,7 +15,6 @@ import type { Loose } from '../shared/validate.ts';
 /** With the fields that have but one value here, and that `types.ts` therefore does not name. */
 export type ServiceSpec = NonNullable<Loose<Service>['spec']> & {
   readonly ipFamilies?: readonly string[]; readonly ipFamilyPolicy?: string;
-  readonly allocateLoadBalancerNodePorts?: boolean;
 };
 type Port = Loose<ServicePort>;
 
@@ -134,6 +134,7 @@ function keepNodePort(port: Port, spec: ServiceSpec, old: ServiceSpec): Port {
     const { nodePort: _, ...rest } = port;
     return rest;
   }
+  if (!allocatesNodePorts(spec)) return port;
   // By its name: who moves a port to another number keeps the way in from outside.
   const before = old.ports?.find(({ name = '' }) => name === (port.name ?? ''))?.nodePort;
   if (before === undefined) return port;

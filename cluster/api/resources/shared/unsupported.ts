@@ -39,7 +39,6 @@ export const refusedInPodSpec: readonly Refused[] = [
 ];
 
 export const refusedInServiceSpec: readonly Refused[] = [
-  no('allocateLoadBalancerNodePorts', true),
   only('ports[].protocol', 'SCTP'),
 ];
 

@@ -7,6 +7,7 @@ import { hostsOf } from '../../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { changedExternals } from './externals.ts';
 import { findIn, isOurs, serviceOf } from '../live/installed.ts';
+import { portLines } from './port-access.ts';
 import { folderOf, overlaps } from './nested-claims.ts';
 import { sourceAnnotation } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
@@ -34,7 +35,7 @@ export interface Step {
   readonly isUnchanged?: boolean;
   /** Its data, and what else the user should know. */
   readonly details: readonly string[];
-  /** Those of the details that describe a volume which the service already has in the same way. */
+  /** Those of the details that describe a volume or a port which the service already has in the same way. */
   readonly knownDetails?: readonly string[];
 }
 
@@ -44,10 +45,12 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     { name } = workload.metadata;
   const inContainer = situation.inContainers.filter((each) => each.workload === name && each.mayHoldData);
   const isOld = live !== undefined && workload.kind === 'Deployment' && notesOf(workload) === undefined;
+  const ports = portLines(unit, situation.installed);
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
     ...variableLines(situation, unit),
     ...changedExternals(workload, live).map((each) => `it gets the new content of ${each}`),
+    ...ports.all,
     ...domainLines(situation, name, network),
     ...pathLines(situation, unit),
     ...siteLines(situation, network),
@@ -75,7 +78,8 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     details,
     knownDetails: dataMountsOf(workload)
       .filter((mount) => isKnown(situation, mount, live))
-      .flatMap((mount) => mountLines(situation, mount)),
+      .flatMap((mount) => mountLines(situation, mount))
+      .concat(ports.known),
   };
 }
 

@@ -6,7 +6,6 @@ import { nameError } from '../../../../cluster/objects/values/names.ts';
 import {
   allPortsAnnotation,
   dnsAliasAnnotation,
-  localFallbackAnnotation,
   serviceNameFor,
 } from '../../../../cluster/objects/network/service-annotations.ts';
 import {
@@ -23,7 +22,8 @@ import {
 } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { extensionOf } from './keys.ts';
-import { isOnLoopback } from './loopback.ts';
+import { portName, publicHostOf, publishedOf, publishingServicesOf } from './published-ports.ts';
+import type { Published } from './published-ports.ts';
 import type { ComposeService } from './project.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import { webPortName } from '../../../../cluster/objects/network/site.ts';
@@ -36,9 +36,6 @@ import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/netw
 interface PortNumber {
   readonly port: number;
   readonly protocol: string;
-}
-interface Published extends PortNumber {
-  readonly targetPort: number | string;
 }
 
 export interface Reach {
@@ -61,7 +58,7 @@ export interface Reach {
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
-  const keys = ['domain', 'path', 'port', 'scratch', 'client_address', 'backup', 'schedule', ...siteKeys];
+  const keys = ['domain', 'path', 'port', 'scratch', 'client_address', 'public', 'backup', 'schedule', ...siteKeys];
   const { port, client_address: clientAddress = true } = extensionOf(extension, keys, context);
   if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
   const domains = domainsOf(context.service);
@@ -100,8 +97,6 @@ const portOf = (text: string): PortNumber => ({
   protocol: text.split('/')[1]?.toUpperCase() ?? 'TCP',
 });
 
-const portName = ({ port, protocol }: PortNumber): string => `${protocol.toLowerCase()}-${port}`;
-
 function webPortOf(context: ServiceContext, given: unknown, ports: readonly PortNumber[]): number | undefined {
   const { configOf, isDraft } = context.surroundings;
   const ofImage = (configOf?.(context.name)?.ports ?? (isDraft ? ['80'] : [])).map(portOf);
@@ -110,25 +105,6 @@ function webPortOf(context: ServiceContext, given: unknown, ports: readonly Port
   if (port !== undefined && Number.isInteger(port) && port >= 1 && port <= 65_535) return port;
   context.refuse('x-shoal.port', 'set it to the port on which the container serves HTTP');
   return undefined;
-}
-
-function publishedOf(context: ServiceContext, hasDomain: boolean): Published[] {
-  const found = (context.service.ports ?? []).flatMap(({ target, published, host_ip: ip = '', protocol = 'tcp' }) => {
-    const port = Number.parseInt(published ?? '0', 10);
-    if (isOnLoopback(ip) || context.service.network_mode === 'none') return [];
-    if (!['', '0.0.0.0', '::'].includes(ip)) context.refuse('ports', `${ip} is one machine's address; leave it out`);
-    else if (port === 0)
-      context.warn('ports', `${target} is not published, since it has no fixed number; write "${target}:${target}"`);
-    else if (hasDomain && protocol === 'tcp' && (port === 80 || port === 443))
-      context.warn('ports', `${port} is not published, since the service's domain is served there`);
-    else {
-      if (ip === '::')
-        context.warn('ports', `[::]:${port} is published on the nodes' IPv4 addresses instead, and not over IPv6`);
-      return { port, targetPort: target, protocol: protocol.toUpperCase() };
-    }
-    return [];
-  });
-  return [...new Map(found.map((each) => [portName(each), each])).values()];
 }
 
 export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
@@ -143,14 +119,7 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     const { annotations, spec } = addressingOf(context, name, spellings, reach);
     return service({ ...metadataOf(context), name, annotations }, spec);
   });
-  if (published.length > 0) {
-    if (context.surroundings.isPreview === true)
-      context.refuse('ports', "a preview can't publish ports; add a second file with `ports: !reset []` through -f");
-    const ports = published.map((each) => ({ name: portName(each), ...each }));
-    const metadata = metadataOf(context, '-published'),
-      { annotations, externalTrafficPolicy } = clientAddressOf(context);
-    objects.push(service({ ...metadata, annotations }, { type: 'LoadBalancer', ports, externalTrafficPolicy }));
-  }
+  objects.push(...publishingServicesOf(context, published));
   if (webPort !== undefined) {
     const port = backendOf(context, context.name).service.port.name;
     context.warn(
@@ -166,30 +135,6 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     if (reach.paths.length === 0) objects.push(ingressOf(context, site));
   }
   return [...objects, ...policyOf(context, reach)];
-}
-
-/**
- * A pod sees its client's address only if the connection arrives at the pod's own node. By default the other nodes
- * still pass connections on, so that every node's address works. `client_address: true` makes them drop those.
- */
-function clientAddressOf(context: ServiceContext): {
-  annotations?: Record<string, string>;
-  externalTrafficPolicy: string;
-} {
-  const { hasOneNode, isRelayed } = context.surroundings;
-  const asked = at(context.service['x-shoal'], 'client_address'),
-    hidden = 'appear to have a private address, outsiders too',
-    remedy = "x-shoal.client_address: true serves the ports only on its pods' nodes, with the real address";
-  const fallsBack = asked === undefined && mayUseShoal(context.surroundings);
-  if (isRelayed) context.warn('ports', `clients of a node without a pod network ${hidden}`);
-  else if (asked === false) context.warn('ports', `clients ${hidden}`);
-  else if (asked === undefined && !fallsBack) context.warn('ports', `clients ${hidden}; ${remedy}`);
-  else if (fallsBack && !hasOneNode)
-    context.warn('ports', `clients that connect to a node without one of its pods ${hidden}; ${remedy}`);
-  return {
-    ...(fallsBack && { annotations: { [localFallbackAnnotation]: 'true' } }),
-    externalTrafficPolicy: fallsBack || asked === true ? 'Local' : 'Cluster',
-  };
 }
 
 /**
@@ -214,6 +159,7 @@ function addressingOf(
     annotations: unlessEmpty({
       ...(!isHeadless && { [allPortsAnnotation]: 'true' }),
       ...(!isHeadless && mayUseShoal(context.surroundings) && { [unreadyFallbackAnnotation]: 'true' }),
+      ...publicHostOf(context),
       ...(aliases.length > 0 && { [dnsAliasAnnotation]: aliases.join() }),
     }),
     spec: isHeadless ? { clusterIP: 'None' } : { ports: listed },

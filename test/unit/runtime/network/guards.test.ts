@@ -161,4 +161,10 @@ test("the connection table grows to kube-proxy's size, never shrinks, and is rep
   }
 });
 
+test('a relay admits only the clients of a private port, and the nodes', () => {
+  const route = { name: 'shop/db:tcp', admitted: [parseSubnet('10.0.0.0/8')] };
+  const [closed, open] = forAllowedClients([route, { name: 'shop/mail:tcp' }], { nodes: [{ address: '203.0.113.1' }] });
+  assert.equal([closed.sourceRanges.map(formatSubnet), open.sourceRanges], [['10.0.0.0/8', '203.0.113.1/32'], null]);
+});
+
 test.run();

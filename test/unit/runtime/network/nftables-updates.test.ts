@@ -94,6 +94,7 @@ test('a join adds only elements, however many nodes there are', () => {
     [
       'all-pods { 10.244.3.0/24 }',
       'gateways { 10.244.3.1 }',
+      'probe-addresses { 10.244.3.254 }',
       'nodes { 10.0.0.3 }',
       'next-hops { 10.0.0.3 }',
       'checked-hops { 10.0.0.3 }',

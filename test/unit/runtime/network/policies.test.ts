@@ -30,13 +30,20 @@ test('1,000 ranges with exceptions and 20 ports on 30 pods are two sets and one 
   assert.is(peers.content.length, 1_000);
   assert.is(peers.content[0], '1.0.0.128/25');
   assert.is(portSet.content.length, 20);
-  assert.equal(chain.content, [`ip saddr @${peers.name} tcp dport @${portSet.name} return`, 'drop']);
+  assert.equal(chain.content, [
+    'ip saddr @probe-addresses drop',
+    `ip saddr @${peers.name} tcp dport @${portSet.name} return`,
+    'drop',
+  ]);
   assert.equal(rest, []);
 });
 
 test("overlapping ports are merged, and a named port is each pod's own", () => {
   const ports = [{ port: 7_000, endPort: 8_000 }, { port: 7_500 }, { port: 'http' }, { protocol: 'UDP' }];
   const rules = (last) => [
+    `ip saddr @probe-addresses tcp dport 7000-${last} return`,
+    'ip saddr @probe-addresses udp dport 1-65535 return',
+    'ip saddr @probe-addresses drop',
     `ip saddr 0.0.0.0/0 tcp dport 7000-${last} return`,
     'ip saddr 0.0.0.0/0 udp dport 1-65535 return',
     'drop',
@@ -45,6 +52,12 @@ test("overlapping ports are merged, and a named port is each pod's own", () => {
     rendered([{ ports }], 4).map(({ content }) => content),
     [rules(8_000), rules(8_001)],
   );
+});
+
+test("an outsider who comes through another node doesn't pass for a private client", () => {
+  const verdictFor = (ipBlock) => rendered([{ from: [{ ipBlock }] }], 1).at(-1).content[0];
+  assert.is(verdictFor({ cidr: '10.0.0.0/8' }), 'ip saddr @probe-addresses drop');
+  assert.is(verdictFor({ cidr: '0.0.0.0/0', except: ['10.0.0.0/8'] }), 'ip saddr @probe-addresses return');
 });
 
 test('a range without its exceptions has exactly the other addresses', () => {

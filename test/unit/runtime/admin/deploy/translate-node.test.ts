@@ -84,19 +84,37 @@ test('a file accepts that backups lack its folders on a node only by marking eac
   assert.is(annotationWith(mount('/var/log')), undefined);
 });
 
-test("a published port keeps its client's address, or the plan says that it doesn't", () => {
+test('on plain Kubernetes, private ports get a Service of their own with source ranges', () => {
+  const ports = [
+    { target: 25, published: '25', host_ip: '0.0.0.0' },
+    { target: 143, published: '143' },
+  ];
+  const { find } = alone({ ports }, { isPortable: true });
+  const summaryOf = ({ spec }) => [spec.ports.map(({ port }) => port), spec.loadBalancerSourceRanges];
+  assert.equal(summaryOf(find('Service', 'app-published')), [[25], undefined]);
+  assert.equal(summaryOf(find('Service', 'app-private')), [
+    [143],
+    ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'],
+  ]);
+});
+
+test('a published port takes no outsider for a private client, or the plan says that it does', () => {
   function outcome(changes, asked) {
     const { find, warned } = alone(
       { ports: [{ target: 80, published: '81' }], 'x-shoal': { client_address: asked } },
       changes,
     );
     const { metadata, spec } = find('Service', 'app-published');
-    return [spec.externalTrafficPolicy, metadata.annotations !== undefined, warned.includes('private address')];
+    return [
+      spec.externalTrafficPolicy,
+      'shoal.dev/local-fallback' in metadata.annotations,
+      warned.includes('private address'),
+    ];
   }
   assert.equal(outcome({ hasOneNode: true }), ['Local', true, false]);
-  assert.equal(outcome({}), ['Local', true, true]);
+  assert.equal(outcome({}), ['Local', true, false]);
   assert.equal(outcome({}, true), ['Local', false, false]);
-  assert.equal(outcome({ hasOneNode: true }, false), ['Cluster', false, true]);
+  assert.equal(outcome({ hasOneNode: true }, false), ['Cluster', false, false]);
   assert.equal(outcome({ hasOneNode: true, isPortable: true }), ['Cluster', false, true]);
   assert.equal(outcome({ hasOneNode: true, isRelayed: true }, true), ['Local', false, true]);
   assert.match(alone({ expose: ['80'], 'x-shoal': { domain: 'a.example.com' } }).warned, 'X-Forwarded-For');

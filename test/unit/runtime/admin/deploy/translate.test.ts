@@ -108,7 +108,6 @@ test('whatever differs from Compose is said', () => {
       'services.shop_db.logging: ignored: the nodes keep and rotate logs',
       'services.web.ports: 80 is not published',
       'services.web.ports: 127.0.0.1:9229 is not published',
-      'services.web.ports: clients that connect to a node without one of its pods appear to have a private address',
       "services.web.x-shoal.domain: every request comes from the proxy's private address",
     ],
   );
@@ -278,7 +277,8 @@ test("what can't work is refused by its service and key", () => {
     ['platform', { platform: 'wasi/wasm' }],
     ['extra_hosts', { extra_hosts: ['no such name=host-gateway'] }],
     ['security_opt', { security_opt: ['seccomp=profile.json'] }],
-    ['ports', { ports: [{ target: 80, published: '80', host_ip: '192.168.1.2' }] }],
+    ['ports', { ports: [{ target: 80, published: '80', host_ip: '203.0.113.2' }] }],
+    ['x-shoal.public', { 'x-shoal': { public: true } }],
     ['volumes', { volumes: [bind('/etc/timezone')] }],
     ['volumes', { volumes: [bind('/shop/forgotten.conf', { read_only: true })] }],
     ['volumes', { volumes: [bind('/shop/big'), bind('/shop/big', { target: '/again' })] }],

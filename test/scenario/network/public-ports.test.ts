@@ -1,0 +1,139 @@
+// Who may connect to a compose project's ports, through deployments and rollbacks, and after an upgrade.
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { accessTo } from '../../../actors/agents/service/clients.ts';
+import { audienceOf } from '../../../cluster/objects/network/public-ports.ts';
+import { formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
+import { get } from '../../../cluster/state/query.ts';
+import { withoutReopening } from '../../../runtime/admin/deploy/changes/port-access.ts';
+import { composeFile, withShop } from '../workloads/deployed-shop.ts';
+
+const port = (number, ip) => ({ target: number, published: String(number), protocol: 'tcp', host_ip: ip });
+const mailWith = (tag, ...ports) => composeFile({ mail: { image: `shop/app:${tag}`, ports } });
+const audiencesOf = (service) =>
+  service.spec.ports.map((each) => `${each.port} ${audienceOf(service, each)}`).join(', ');
+const audiences = (shop) => audiencesOf(get(shop.cluster.state(), 'core/services/shop/mail-published'));
+
+/** Leaves the Service as release 0.11.0 wrote it. */
+const makeOld = ({ cluster }) =>
+  cluster.client.patch(
+    { apiVersion: 'v1', kind: 'Service', metadata: { namespace: 'shop', name: 'mail-published' } },
+    { metadata: { annotations: { 'shoal.dev/public-ports': null } } },
+  );
+
+test('a port is private unless the file opens it, and the plan and `ps` say so', () =>
+  withShop(composeFile({}), async (shop) => {
+    const web = [port(443), port(80, '100.64.0.1')].map((each) => ({ ...each, protocol: 'udp' }));
+    const file = mailWith(1, port(25, '0.0.0.0'), port(143), ...web);
+    const plan = await shop.succeeds('deploy', file);
+    assert.match(plan, 'port 25 admits everyone');
+    assert.match(plan, 'port 143 admits only private networks, nodes and pods; to admit everyone, put 0.0.0.0: before');
+    assert.is(audiences(shop), '25 public, 143 private, 443 public, 80 private');
+    assert.match(
+      await shop.succeeds('compose ps', file),
+      /25\/tcp \(public\), 143\/tcp \(private\)[^]*put 0\.0\.0\.0:/,
+    );
+    assert.is(shop.problem('PortOpenByDefault'), undefined);
+    assert.match(await shop.fails('deploy', mailWith(1, port(25, '203.0.113.1'))), "one machine's public address");
+    assert.match(await shop.fails('deploy', mailWith(1, port(80, '10.0.0.1'))), "10.0.0.1:80 can't be private");
+  }));
+
+test('a port of the old default stops deployments, and only their automatic rollback opens it again', () => {
+  const ports = [port(25, '0.0.0.0'), port(143, '0.0.0.0')];
+  return withShop(mailWith(1, ...ports), async (shop) => {
+    await makeOld(shop);
+    assert.match(shop.problem('PortOpenByDefault'), 'shop/mail admits everyone at 25/TCP, 143/TCP');
+    const refusal = await shop.fails('deploy --yes --confirm shop', mailWith(1, ports[0], port(143)));
+    assert.match(refusal, '143 has been open to everyone, which is no longer the default; write "0.0.0.0:143:143"');
+    assert.is(audiences(shop), '25 oldDefault, 143 oldDefault');
+
+    const decided = [ports[0], port(143, '10.0.0.1')];
+    assert.match(await shop.fails('deploy --rollback-on-failure', mailWith('crashes', ...decided)), 'Rolled back');
+    assert.is(audiences(shop), '25 public, 143 public');
+    await shop.succeeds('deploy', mailWith(2, ...decided));
+    await shop.succeeds('deploy --rollback');
+    assert.is(shop.tagsOf('mail'), '1');
+    assert.is(audiences(shop), '25 public, 143 private');
+    await shop.succeeds('deploy', mailWith(2, ports[0], port(143)));
+  });
+});
+
+test("a rollback to an old release keeps each port's present audience, and closes a port that is new", () => {
+  const service = (numbers, annotations) => ({
+    kind: 'Service',
+    metadata: { name: 'mail-published', labels: { 'app.kubernetes.io/managed-by': 'shoal-deploy' }, annotations },
+    spec: { type: 'LoadBalancer', ports: numbers.map((number) => ({ port: number, protocol: 'TCP' })) },
+  });
+  const after = (present) =>
+    audiencesOf(withoutReopening([{ network: [service([25, 143, 993, 443])] }], [present])[0].network[0]);
+  assert.is(after(service([25, 143])), '25 oldDefault, 143 oldDefault, 993 private, 443 public');
+  const decided = service([25, 143, 443], { 'shoal.dev/public-ports': '25/TCP' });
+  assert.is(after(decided), '25 public, 143 private, 993 private, 443 private');
+});
+
+const balancer = (spec, metadata) => ({
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: { namespace: 'shop', name: 'bare', ...metadata },
+  spec: { type: 'LoadBalancer', ports: [{ name: 'a', port: 81 }], ...spec },
+});
+
+test('a load balancer can do without node ports, and the command of 0.11.0 opens no port', () =>
+  withShop(composeFile({}), async ({ cluster }) => {
+    const nodePortsOf = ({ spec }) => spec.ports.map(({ nodePort = 0 }) => nodePort);
+    const ports = [
+      { name: 'a', port: 81 },
+      { name: 'b', port: 82, nodePort: 30_082 },
+    ];
+    const bare = balancer({ allocateLoadBalancerNodePorts: false, ports });
+    assert.equal(nodePortsOf(await cluster.client.apply(bare)), [0, 30_082]);
+    assert.equal(nodePortsOf(await cluster.client.patch(bare, { spec: { ports: [{ name: 'b', port: 82 }] } })), [0]);
+
+    const old = balancer({}, { name: 'old', labels: { 'app.kubernetes.io/managed-by': 'shoal-deploy' } });
+    const path = '/api/v1/namespaces/shop/services?fieldManager=shoal-deploy';
+    assert.match(await cluster.client.request('POST', path, old).catch(String), 'would open port 81/TCP to everyone');
+  }));
+
+test('private ports and load balancers without node ports wait for the end of an upgrade', () =>
+  withShop(
+    mailWith(1, port(25, '0.0.0.0')),
+    async (shop) => {
+      assert.match(
+        await shop.fails('deploy', mailWith(1, port(143))),
+        'to keep 143 private, the cluster needs feature level 12',
+      );
+      const annotations = { 'shoal.dev/public-ports': 'none' };
+      for (const service of [balancer({ allocateLoadBalancerNodePorts: false }), balancer({}, { annotations })])
+        assert.match(await shop.cluster.client.apply(service).catch(String), 'needs feature level 12');
+    },
+    { isOld: true },
+  ));
+
+test("only the provider's balancer gets past source ranges at a node port", () => {
+  const service = balancer({ loadBalancerSourceRanges: ['192.0.2.0/24'] });
+  const clientsOf = (status) =>
+    accessTo({ ...service, status }, service.spec.ports[0]).nodePortClients.map(formatSubnet);
+  const loadBalancer = { ingress: [{ ip: '203.0.113.1' }] };
+  assert.equal(clientsOf({ loadBalancer, conditions: [{ type: 'shoal.dev/LoadBalancerReady' }] }), ['192.0.2.0/24']);
+  assert.ok(clientsOf({ loadBalancer }).includes('10.0.0.0/8'));
+});
+
+test("a service on the host's network is a problem on a public address, until its file accepts that", () => {
+  const fileOf = (more) => composeFile({ turn: { image: 'shop/app:1', network_mode: 'host', ...more } });
+  return withShop(fileOf(), async (shop) => {
+    assert.is(shop.problem('PublicHostNetwork'), undefined);
+    const annotations = { 'shoal.dev/public-address': '203.0.113.1' };
+    await shop.cluster.client.patch(
+      { apiVersion: 'v1', kind: 'Node', metadata: { name: shop.status().name } },
+      { metadata: { annotations } },
+    );
+    await shop.sleep(2_000);
+    assert.match(shop.problem('PublicHostNetwork'), /shop\/turn .* open at 203\.0\.113\.1/);
+    assert.match(await shop.succeeds('deploy', fileOf({ 'x-shoal': { public: true } })), 'turn is unchanged');
+    await shop.sleep(2_000);
+    assert.is(shop.problem('PublicHostNetwork'), undefined);
+  });
+});
+
+test.run();
