@@ -21,6 +21,7 @@ import type { Standing } from './standing.ts';
 import { probersIn } from './targets.ts';
 import type { Prober } from './targets.ts';
 import { createPathTracker } from './tracker.ts';
+import { createTunnelTrial } from './tunnel-trial.ts';
 import { nodesToSkip } from './verdict.ts';
 
 export interface PathAgent extends Agent, Reachability {
@@ -42,6 +43,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
   if (host === undefined || port === undefined) return withoutProbes;
   const tracker = createPathTracker(services, host, port, review),
     rerouter = createRerouter(services, host, port);
+  const tunnelTrial = createTunnelTrial(services, host, port);
   const isLiveOther = ({ node, peer }: Prober): boolean => node !== name && services.liveness(peer).status !== 'dead';
   let standing: Standing | null = null,
     skipped: readonly string[] = [];
@@ -64,6 +66,7 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
       rounds.isolated =
         standing?.report.isolated && node !== null && reportOf(node)?.isolated ? rounds.isolated + 1 : 0;
       rerouter.roundEnded(tracker.paths);
+      tunnelTrial.roundEnded();
       review();
       const before = contacts;
       contacts = host?.ports.network?.contacts?.();
@@ -93,7 +96,8 @@ export function createPathAgent(services: PeerServices, changed: () => void): Pa
     }
     if (node === null) return;
     const reported = awaitsEvidence(stored) ? node : withPathConditions(node, standing, services.wallMs());
-    write(node, withPlace(reported, services, rerouter.detours(), rounds.all));
+    const ways = { detours: rerouter.detours(), publicPaths: tunnelTrial.stageOf(node) };
+    write(node, withPlace(reported, services, ways, rounds.all));
   }
 
   /** Only a node that may be isolated needs all reports. Others need those about the nodes that they can't reach. */

@@ -11,7 +11,7 @@ import {
   withNoHairpin,
 } from '../../../cluster/objects/network/node-network.ts';
 import { withWireguard } from '../../../cluster/objects/network/node-wireguard.ts';
-import type { Detour } from '../../../cluster/objects/network/node-wireguard.ts';
+import type { NodeWireguard } from '../../../cluster/objects/network/node-wireguard.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import type { Node } from '../../../cluster/objects/types.ts';
 import type { Contacts } from '../../../cluster/ports/contacts.ts';
@@ -20,7 +20,12 @@ import { list } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 
 /** What the host hasn't found out yet stays as it is. Returns the same object if nothing changes. */
-export function withPlace(node: Node, services: PeerServices, detours: readonly Detour[], rounds: number): Node {
+export function withPlace(
+  node: Node,
+  services: PeerServices,
+  { detours, publicPaths }: Pick<NodeWireguard, 'detours' | 'publicPaths'>,
+  rounds: number,
+): Node {
   const state = services.state(),
     { podNetwork, network } = services.host?.ports ?? {};
   const backend = backendOf(state),
@@ -32,7 +37,7 @@ export function withPlace(node: Node, services: PeerServices, detours: readonly 
     next = withNatAddress(next, natAddressFrom(node, list<Node>(state, resources.nodes), contacts, hasSettled));
   }
   if (!usesWireguard(backend)) return withWireguard(next, null);
-  return offered === null ? next : withWireguard(next, { ...offered, backend, detours });
+  return offered === null ? next : withWireguard(next, { ...offered, backend, detours, publicPaths });
 }
 
 /**

@@ -41,9 +41,10 @@ export function routingOf(
     .filter((other) => other !== self)
     .flatMap((other): PodPath[] => {
       const { way, relay, mtu, trial } = paths.between(self, other);
-      if (way === 'direct' && mtu === null) return [];
+      if (way === 'direct' && mtu === null && trial === null) return [];
       const contact = contacts.get(peerId(owningPeer(other.node) ?? ''));
       const isTunneled = way === 'wireguard' || way === 'relay';
+      const hasTunnel = isTunneled || trial === 'wireguard';
       const dialled =
         contact?.dialled === true && contact.host !== virtualIP && isIpv4(contact.host) ? contact.host : null;
       return [
@@ -53,8 +54,8 @@ export function routingOf(
           relay,
           mtu,
           trial,
-          publicKey: isTunneled ? other.publicKey : null,
-          endpoint: isTunneled ? endpointOf(self, other, dialled) : null,
+          publicKey: hasTunnel ? other.publicKey : null,
+          endpoint: hasTunnel ? endpointOf(self, other, dialled) : null,
           // With encryption everywhere, a missing tunnel stops this traffic too.
           nodeTraffic:
             (isTunneled || backend === 'wireguard') && holders.get(other.address)?.length === 1

@@ -24,6 +24,11 @@ export interface NodeWireguard extends WireguardHost {
   readonly backend: 'adaptive' | 'wireguard';
   /** Sorted by node. */
   readonly detours: readonly Detour[];
+  /**
+   * Whether it encrypts its paths over a shared public subnet, which releases before 0.12.0 routed directly. An upgraded
+   * node first has a `trial` of the tunnels. Absent until the upgrade is final.
+   */
+  readonly publicPaths?: 'trial' | 'encrypted' | undefined;
 }
 
 /** How a path differs from the usual one, because this node's probes failed on that. */
@@ -39,7 +44,7 @@ export const everyNode = '*';
 /** Sets the node's WireGuard annotation, or with null removes it. Returns the same object if nothing changes. */
 export function withWireguard(node: Node, status: NodeWireguard | null): Node {
   if (status === null) return withAnnotation(node, annotation, null);
-  const { backend, publicKey, problem, mtu, detours } = status;
+  const { backend, publicKey, problem, mtu, detours, publicPaths } = status;
   return withAnnotation(
     node,
     annotation,
@@ -49,6 +54,7 @@ export function withWireguard(node: Node, status: NodeWireguard | null): Node {
       mtu,
       ...(problem !== null && { problem: problem.slice(0, wireguardLimits.problemLengthMax) }),
       ...(detours.length > 0 && { detours }),
+      publicPaths,
     }),
   );
 }
@@ -72,7 +78,7 @@ export function addressBehindNat(node: Node): string | null {
 }
 
 function parse(text: string): NodeWireguard | null {
-  const { backend, publicKey, problem, mtu, detours } = fieldsIn(jsonIn(text));
+  const { backend, publicKey, problem, mtu, detours, publicPaths } = fieldsIn(jsonIn(text));
   if ((backend !== 'adaptive' && backend !== 'wireguard') || !isMtu(mtu)) return null;
   return {
     backend,
@@ -82,6 +88,7 @@ function parse(text: string): NodeWireguard | null {
     problem:
       typeof problem === 'string' ? problem.slice(0, wireguardLimits.problemLengthMax).replace(/[^ -~]/g, '?') : null,
     detours: Array.isArray(detours) ? detours.slice(0, wireguardLimits.namedDetoursMax + 1).flatMap(detourIn) : [],
+    ...((publicPaths === 'trial' || publicPaths === 'encrypted') && { publicPaths }),
   };
 }
 

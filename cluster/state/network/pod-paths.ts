@@ -3,7 +3,7 @@
 
 import { wireguardLimits } from '../../limits/wireguard.ts';
 import { isReadyNode } from '../../objects/conditions.ts';
-import { isLoopback } from '../../objects/values/ipv4.ts';
+import { isLoopback, isPublic } from '../../objects/values/ipv4.ts';
 import { lansOf, sharedLan } from '../../objects/network/node-lans.ts';
 import type { Lan } from '../../objects/network/node-lans.ts';
 import { internalAddress, natAddress, owningPeer, podSubnet, lacksEngine } from '../../objects/network/node-network.ts';
@@ -89,14 +89,14 @@ export function podPathsOf(backend: PodPaths['backend'], nodes: readonly Node[])
       canMeet(a, b) &&
       !servesAsRelay(a, b) &&
       !servesAsRelay(b, a) &&
-      (mayShareLan(a, b) || needsNoRoute(a, b));
+      (mayUseLan(a, b) || needsNoRoute(a, b));
     const trial = narrowed === null ? null : 'mtu';
     if (mayBeDirect && (via === null || !hasKeys)) {
       return {
         way: 'direct',
         relay: null,
         mtu: narrowed,
-        trial,
+        trial: hasKeys && triesTunnel(a, b) ? 'wireguard' : trial,
         fallback: hasKeys && !needsNoRoute(a, b) ? 'wireguard' : null,
       };
     }
@@ -130,6 +130,27 @@ const blocked: ChosenPath = { way: 'none', relay: null, mtu: null, trial: null, 
 
 /** Whether one of the two can start a connection to the other. */
 const canMeet = (a: PathEnd, b: PathEnd): boolean => a.nat === null || b.nat === null || a.nat === b.nat;
+
+const mayUseLan = (a: PathEnd, b: PathEnd): boolean =>
+  mayShareLan(a, b) && !([a, b].some((end) => end.wireguard?.publicPaths === 'encrypted') && meetInPublic(a, b));
+
+const triesTunnel = (a: PathEnd, b: PathEnd): boolean =>
+  [a, b].every((end) => end.wireguard?.publicPaths === 'trial') && meetInPublic(a, b);
+
+/** Whether a direct route between the two would have a public address at either end. */
+function meetInPublic(a: PathEnd, b: PathEnd): boolean {
+  if (needsNoRoute(a, b)) return false;
+  const shared = a.lans && b.lans && sharedLan({ ...a, lans: a.lans }, { ...b, lans: b.lans });
+  return isPublic(shared?.own ?? a.address) || isPublic(shared?.other ?? b.address);
+}
+
+/** The nodes with which this one still exchanges pod traffic in clear text over a public subnet. */
+export function exposedPartners(paths: PodPaths, self: PathEnd): PathEnd[] {
+  if (self.wireguard?.publicPaths === 'encrypted') return [];
+  return [...paths.ends.values()].filter(
+    (other) => other !== self && meetInPublic(self, other) && paths.between(self, other).way === 'direct',
+  );
+}
 
 /** Until both have published their LANs, each host goes by its own routes. */
 function mayShareLan(a: PathEnd, b: PathEnd): boolean {

@@ -42,7 +42,10 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
   const guarded = encrypted.filter(hasNodeTraffic),
     addressed = tunneled.filter(hasNodeTraffic);
   const onTrial = own === null ? [] : detours.filter(({ path }) => path.trial !== null);
-  const lanTrials = onTrial.filter(({ path }) => path.trial === 'direct' || path.way === 'direct');
+  const lanTrials = onTrial.filter(
+    ({ path }) => path.trial === 'direct' || (path.way === 'direct' && path.trial === 'mtu'),
+  );
+  const tried = onTrial.filter(({ path }) => path.way === 'direct' && path.trial === 'wireguard');
 
   const tunnel = { device: names.wireguard, source: own === null ? '' : firstAddress(own) };
   const lan = ({ device, address, nextHop = address }: DetourRemote): Partial<OverlayRoute>[] =>
@@ -73,7 +76,7 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
       : [route(trialRange(own), { type: 'local', table: 'local', device: 'lo' })]),
   ];
   return {
-    peers: peersOf(tunneled),
+    peers: peersOf(tunneled, tried),
     routes,
     encrypted: encrypted.map(({ subnet }) => subnet),
     nodeAddresses: guarded.map(({ address }) => address),
@@ -83,14 +86,14 @@ export function layoutOf({ names, topology, podRanges, outside }: LayoutInput): 
 
 const trialRange = (subnet: Subnet): string => `${trialAddress(subnet)}/32`;
 
-/** A relayed node's addresses belong to its relay's entry. It has an entry of its own only for a trial. */
-function peersOf(tunneled: readonly DetourRemote[]): readonly WireguardPeer[] {
+/** A relayed node's addresses belong to its relay's entry. It has an entry of its own only for a trial, like the `tried`. */
+function peersOf(tunneled: readonly DetourRemote[], tried: readonly DetourRemote[]): readonly WireguardPeer[] {
   const carried = Map.groupBy(tunneled, ({ path }) => path.relay ?? path.node);
   const rangesOf = ({ subnet, address, path }: DetourRemote): readonly string[] => [
     formatSubnet(subnet),
     ...(path.nodeTraffic === 'none' ? [] : [`${address}/32`]),
   ];
-  return tunneled.flatMap(({ subnet, path: { node, publicKey, endpoint, trial } }) => {
+  return [...tunneled, ...tried].flatMap(({ subnet, path: { node, publicKey, endpoint, trial } }) => {
     const allowedIPs = [
       ...(carried.get(node)?.flatMap(rangesOf) ?? []),
       ...(trial === 'wireguard' ? [trialRange(subnet)] : []),

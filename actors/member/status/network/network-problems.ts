@@ -1,11 +1,20 @@
 // What keeps nodes from the pod network that the settings ask for, as `shoal status` lists it.
 
+import { neededLevel } from '../../../../cluster/features.ts';
 import { pathLimits } from '../../../../cluster/limits/paths.ts';
-import { isBehindNat, lacksEngine } from '../../../../cluster/objects/network/node-network.ts';
+import {
+  internalAddress,
+  isBehindNat,
+  lacksEngine,
+  wireguardPort,
+} from '../../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
+import { isPublic } from '../../../../cluster/objects/values/ipv4.ts';
+import { supports } from '../../../../cluster/state/level.ts';
+import { peerNodes } from '../../../../cluster/state/network/floating-ips.ts';
 import { backendOf, networkSettingsName } from '../../../../cluster/state/network/network-settings.ts';
-import { podPathsIn } from '../../../../cluster/state/network/pod-paths.ts';
+import { exposedPartners, podPathsIn } from '../../../../cluster/state/network/pod-paths.ts';
 import type { PathEnd, PodPaths } from '../../../../cluster/state/network/pod-paths.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -14,7 +23,37 @@ import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness
 
 export function networkProblems(state: State): Problem[] {
   const paths = podPathsIn(state);
-  return paths === null ? withoutWireguard(state) : withWireguard(paths, [...paths.ends.values()]);
+  if (paths === null) return [...withoutWireguard(state), ...ofClearBackend(state)];
+  return [...withWireguard(paths, [...paths.ends.values()]), ...ofPublicSubnets(state, paths)];
+}
+
+const inClearText = (names: readonly string[], fix: string): Problem => ({
+  reason: 'TrafficNotEncrypted',
+  subject: 'network/clear-text',
+  message: `Pod traffic of ${listed(names)} crosses a public network unencrypted. ${fix}`,
+});
+
+function ofClearBackend(state: State): Problem[] {
+  const nodes = peerNodes(state).filter((node) => !lacksEngine(node));
+  const names = nodes.filter((node) => isPublic(internalAddress(node) ?? '')).map(({ metadata }) => metadata.name);
+  if (nodes.length < 2 || names.length === 0) return [];
+  const fix = `Install wireguard-tools, allow ${wireguardPort}/UDP, and set \`backend: adaptive\` in ${networkSettingsName}.`;
+  return [inClearText(names, fix)];
+}
+
+function ofPublicSubnets(state: State, paths: PodPaths): Problem[] {
+  // Either end of such a path has a public address on its LAN.
+  const suspects = [...paths.ends.values()].filter(
+    ({ address, lans }) => isPublic(address) || lans?.some((lan) => isPublic(lan.address ?? '')),
+  );
+  const exposed = suspects.filter((end) => end.wireguard !== null && exposedPartners(paths, end).length > 0);
+  if (exposed.length === 0) return [];
+  const names = exposed.map(({ name }) => name);
+  if (!supports(state, 'public-tunnels'))
+    return [inClearText(names, `WireGuard needs ${neededLevel('public-tunnels')}.`)];
+  const failing = exposed.find(({ wireguard }) => wireguard?.problem);
+  const fix = failing ? `On ${failing.name}, ${failing.wireguard?.problem}` : `Allow ${wireguardPort}/UDP between them`;
+  return [inClearText(names, `It moves to WireGuard once their tunnels pass a test. ${fix}.`)];
 }
 
 const problem = (part: string, message: string): Problem => ({

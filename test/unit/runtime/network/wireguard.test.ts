@@ -16,7 +16,16 @@ const names = kernelNames('shoal-0123456789ab'),
 
 function node(
   n,
-  { address = `10.0.0.${n}`, nat, publicKey = keyOf(n), detours = [], ready = true, mtu = 1440, labels } = {},
+  {
+    address = `10.0.0.${n}`,
+    nat,
+    publicKey = keyOf(n),
+    detours = [],
+    ready = true,
+    mtu = 1440,
+    labels,
+    publicPaths,
+  } = {},
 ) {
   const annotations = {
     'shoal.dev/peer-id': `id-${n}`,
@@ -32,7 +41,7 @@ function node(
         conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }],
       },
     },
-    { backend: 'adaptive', publicKey, problem: publicKey === null ? 'no tools' : null, mtu, detours },
+    { backend: 'adaptive', publicKey, problem: publicKey === null ? 'no tools' : null, mtu, detours, publicPaths },
   );
 }
 
@@ -68,6 +77,27 @@ test('a LAN needs nothing, with or without the tools, and any other path is drop
       ['blackhole main 10.244.2.0/24', ...(backend === 'wireguard' ? ['blackhole pods 10.0.0.2/32'] : [])],
     );
   }
+});
+
+test('a shared subnet is routed directly only if it is private, or until its tunnel has been tried', () => {
+  const hostAt = (prefix, ...stages) =>
+    hostOf(
+      stages.map((publicPaths, at) => node(at + 1, { address: `${prefix}.${at + 1}`, publicPaths })),
+      'n1',
+    );
+  for (const prefix of ['10.0.0', '100.64.0']) assert.equal(hostAt(prefix, 'encrypted', 'encrypted').routes, []);
+  assert.equal(hostAt('203.0.113', 'trial', undefined).routes, []);
+  for (const other of [undefined, 'trial', 'encrypted']) {
+    assert.is(hostAt('203.0.113', 'encrypted', other).to('n2').way, 'wireguard');
+    assert.is(hostAt('203.0.113', other, 'encrypted').to('n2').way, 'wireguard');
+  }
+  const { peers, routes, encrypted } = hostAt('203.0.113', 'trial', 'trial');
+  assert.equal(peers, [{ publicKey: keyOf(2), endpoint: '203.0.113.2', allowedIPs: ['10.244.2.0/32'] }]);
+  assert.equal(encrypted, []);
+  assert.equal(
+    routes.filter(({ device }) => device === names.wireguard).map(({ to }) => to),
+    ['10.244.2.0/32'],
+  );
 });
 
 test('nodes behind NAT call the reachable one, at the address that their peer reached it at', () => {
