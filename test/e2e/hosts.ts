@@ -45,6 +45,8 @@ export interface Hosts {
 export interface HostsOptions {
   /** The LAN of each host. With [0, 0, 1], the third host is behind the router. Host n has 10.88.LAN.n. */
   readonly lans: readonly number[];
+  /** The hosts are on one public subnet instead, as a hoster's are. Host n has 203.0.113.n. */
+  readonly isPublic?: boolean;
   /** Default: true. */
   readonly docker?: boolean;
   /** Keeps the hosts' files on tmpfs. On a shared disk, one engine's syncs can stall the logs of all peers at once. */
@@ -74,6 +76,7 @@ export function needingHosts(test: Register & { skip(name: string): void }, dock
 
 export async function startHosts({
   lans,
+  isPublic = false,
   docker = true,
   inMemory = false,
   named = false,
@@ -83,6 +86,7 @@ export async function startHosts({
   const root = mkdtempSync(join(tmpdir(), 'shoal-'));
   const created: string[] = [],
     all: Host[] = [];
+  const ipOf = (lan: number, number: number): string => (isPublic ? `203.0.113.${number}` : addressOf(lan, number));
   const create = (name: string, ip: string): Namespace => {
     const netns = `${basename(root)}-${name}`;
     execFileSync('ip', ['netns', 'add', netns]);
@@ -100,13 +104,14 @@ export async function startHosts({
   };
   endWithUs(ending);
   try {
-    const router = create('router', addressOf(lans[0] ?? 0, routerNumber)),
+    const router = create('router', ipOf(lans[0] ?? 0, routerNumber)),
       hub = `${basename(root)}-router`;
     await router.ok(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');
     for (const lan of new Set(lans)) configure(hub, ...lanCommands(lan));
+    if (isPublic) configure(hub, `address add ${router.ip}/24 dev lan0`);
     for (const [index, lan] of lans.entries()) {
       const number = index + 1;
-      const host = create(`host-${number}`, addressOf(lan, number)),
+      const host = create(`host-${number}`, ipOf(lan, number)),
         netns = `${basename(root)}-${host.name}`;
       if (inMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', host.dir]);
       const heal = (): void => configure(hub, `link set ${host.name} master lan${lan} up`);

@@ -35,7 +35,7 @@ function start(name) {
 }
 
 function run(name) {
-  if (isSeries && name.startsWith('upgrade') && process.env.SHOAL_PREVIOUS === undefined)
+  if (isSeries && /^(upgrade|open-ports)/.test(name) && process.env.SHOAL_PREVIOUS === undefined)
     return { name, verdict: 'SKIP', note: ': set SHOAL_PREVIOUS to a checkout of the release to upgrade from' };
   console.log(`\n── ${name}: ${summary(name)}`);
   const startMs = performance.now();

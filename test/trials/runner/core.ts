@@ -13,4 +13,5 @@ export const coreTrials = [
   'consistency',
   'published-bugs',
   'isolation',
+  'open-ports',
 ];

@@ -32,7 +32,7 @@ test('only a pass of the coming version counts as one since the last release', (
     '* witness (last pass: bbbb 2027-01-04, in 250 s)',
     '* power-cut (no pass recorded)',
     '* drills (last pass: cccc 2027-01-02)',
-    '* Has not passed since the last release: 11 of 12 core trials, and 1 of 1 others.',
+    '* Has not passed since the last release: 12 of 13 core trials, and 1 of 1 others.',
   ])
     assert.ok(lines.includes(line), line);
 });
