@@ -6,6 +6,7 @@
 // way when it is deposed is refused.
 
 import type { PeerId, Term } from '../../cluster/ids.ts';
+import { levelOf } from '../../cluster/state/level.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { createController } from './controllers/controller.ts';
 import type { Controller, ControllerDefinition, QueueFigures } from './controllers/controller.ts';
@@ -65,6 +66,7 @@ export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: 
     .map(({ name, define, author }) =>
       superviseController(services, term, name, (own) => ({ ...define(own, shared), author })));
   let stopped = false;
+  let level = levelOf(services.state());
   services.trace('leader', 'started', { term });
   return {
     changes(changes) {
@@ -79,6 +81,10 @@ export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: 
         });
       }
       woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));
+      // A new feature level changes what is due for objects that haven't changed.
+      if (levelOf(services.state()) === level) return;
+      level = levelOf(services.state());
+      for (const { call } of running) call((controller) => controller.resync());
     },
     liveness: (peer) => nodes?.call((child) => child.liveness(peer)),
     figures: () => ({

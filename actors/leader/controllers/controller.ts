@@ -130,6 +130,8 @@ export interface Controller {
   changes(changes: readonly Change[]): void;
   /** Look at these keys again for a reason that is not in the state. */
   wake(keys: readonly string[]): void;
+  /** Look at all keys again. */
+  resync(): void;
   figures(): QueueFigures;
   stop(): void;
 }
@@ -196,6 +198,7 @@ export function createController(
       if (keys.length > 0) actor.send({ type: 'keys', keys });
     },
     wake(keys) { actor.send({ type: 'keys', keys }); },
+    resync() { send({ type: 'resync' }); },
     figures() {
       const { queue } = actor.snapshot().context, { adds, retries } = queue;
       return { name: definition.name, depth: readyKeys(queue), adds, retries };

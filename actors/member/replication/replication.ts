@@ -13,6 +13,7 @@ import type { DiskRecovery } from '../../../cluster/ports.ts';
 import type { FeedBatch } from '../../../cluster/protocol/gossip.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { difference } from '../../../cluster/state/snapshot.ts';
+import { levelIndexOf } from '../../../cluster/state/level.ts';
 import { contentsOf } from '../../../cluster/state/state.ts';
 import type { Applied, Change, CommandId } from '../../../cluster/state/types.ts';
 import { wasApplied } from '../../../cluster/state/windows.ts';
@@ -135,7 +136,9 @@ export function createReplication(core: Core, recovery: DiskRecovery, hooks: Rep
         commands.applied(each);
         timeline.changed(each.changes);
       }
-      if (applied.some(({ changes }) => changes.length > 0)) hooks.applied(applied);
+      // An upgrade's new feature level changes no object, but the controllers must learn of it.
+      const isUpgraded = entries.some((entry) => entry.index > 1 && entry.index === levelIndexOf(core.state));
+      if (isUpgraded || applied.some(({ changes }) => changes.length > 0)) hooks.applied(applied);
       reads.applied(index(core.state.revision));
       spread.committed(entries);
       reportLeading();

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { releases } from '../../../sim/world/upgrade.ts';
-import { accepted, calmPlan, createScene } from '../world.ts';
+import { accepted, calmPlan, createScene, isReady } from '../world.ts';
 import { encodeMessage } from '../../../cluster/wire.ts';
 
 /** Three peers on the previous release, and a fourth machine that is off. */
@@ -111,6 +111,26 @@ test('an old peer that was checked just before the level turned on is not admitt
   }
   assert.is(membersAfterAdmit(asOf), 3);
   assert.is(membersAfterAdmit(status().applied), 4);
+});
+
+test('a volume that was kept below level 12 becomes deleted data as soon as the level rises', () => {
+  const { call, mode, pass, until } = heldCluster();
+  const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
+  const pods = '/api/v1/namespaces/default/pods';
+  const metadata = { name: 'data', annotations: { 'shoal.dev/keep-volume': 'true' } };
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  accepted(call(1, 'POST', claims, { metadata, spec }), 201);
+  const containers = [{ name: 'db', image: 'shoal/db:1', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  accepted(call(1, 'POST', pods, { metadata: { name: 'db' }, spec: { containers, volumes } }), 201);
+  until('the pod', () => (pass(500), isReady(call(1, 'GET', `${pods}/db`).object)), 30_000);
+  accepted(call(1, 'DELETE', `${pods}/db`), 200);
+  accepted(call(1, 'DELETE', `${claims}/data`), 200);
+  const stateIs = (wanted) => (pass(500), call(1, 'GET', '/shoal/v1/volumes').object.deleted[0]?.state === wanted);
+  until('a retained volume', () => stateIs('Retained'), 60_000);
+  pass(2_000);
+  accepted(mode('now'), 200);
+  until('a kept volume', () => stateIs('Kept'), 10_000);
 });
 
 test.run();
