@@ -1,5 +1,6 @@
 // `shoal compose data undelete`: brings back the volumes that `down --volumes` has removed, or that went with the namespace.
 
+import type { Client } from '../../../sdk/client.ts';
 import {
   awaitDeletions,
   claimAgain,
@@ -24,15 +25,18 @@ export async function undelete(flags: UndeleteFlags): Promise<void> {
   const project = await nameProject(flags);
   const { name, namespace } = project;
   await awaitDeletions(project.client, namespace);
-  const found = await listDeletions(project.client, namespace);
-  if (found.length === 0)
+  async function deletions(client: Client): Promise<Deletion[]> {
+    const all = await listDeletions(client, namespace);
+    if (all.length > 0) return all;
     throw new Error(
       `${name} has no deleted volumes to bring back. An administrator sees all of them with \`shoal volume\``,
     );
+  }
+  const found = await deletions(project.client);
   // Only an administrator is told of an earlier namespace's volumes.
   const isNew = found.every(({ isOrphan }) => isOrphan) && (await ensureNamespace(project.client, namespace));
   await locked(project, 'data undelete', 'replaceData', async ({ client }) => {
-    const { at, claims, isOrphan } = choose(await listDeletions(client, namespace), flags.at, isNew);
+    const { at, claims, isOrphan } = choose(await deletions(client), flags.at, isNew);
     const newer = await successorsOf(client, namespace, claims);
     if (newer.length > 0)
       throw new Error(

@@ -104,6 +104,14 @@ test("a project's volumes come back after its namespace has gone, but not unaske
     assert.is(shop.volume(), first);
   }));
 
+test('the second of two undeletes at once says that nothing is left', () =>
+  withShop(composeFile({}), async (shop) => {
+    await shop.succeeds('compose down -v --confirm shop');
+    const both = await Promise.allSettled([1, 2].map(() => shop.succeeds('compose data undelete')));
+    assert.equal(both.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
+    assert.match(both.find(({ reason }) => reason).reason.message, 'shop has no deleted volumes to bring back');
+  }));
+
 test('`down -v` says until when the data is kept, or before it acts that there is no room', () =>
   withShop(composeFile({}), async (shop) => {
     assert.match(await shop.fails('compose down -v'), /data would be deleted; its data is kept until 2026-01-08T/);
