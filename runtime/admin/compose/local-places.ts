@@ -10,7 +10,7 @@ import type { Place } from './places.ts';
 import { localProgram, outputOf } from './programs.ts';
 
 /** Docker's own client knows the user's contexts, including those over SSH. */
-const dockerProgram = localProgram('docker');
+export const dockerProgram = localProgram('docker');
 export const docker = async (...args: readonly string[]): Promise<string> =>
   (await outputOf(dockerProgram, args)).output.trim();
 
@@ -73,6 +73,7 @@ async function inDocker(name: string, mount: readonly string[], access: 'read' |
 
 export interface DockerContainer {
   readonly Name: string;
+  readonly Created: string;
   readonly State: { readonly Running: boolean };
   /** The image's ID. */
   readonly Image: string;

@@ -11,12 +11,13 @@ export const scratchAnnotation = shoalKey('scratch');
 /** Present only while it holds. Its message has one path on each line. */
 export const strayDatabaseCondition = 'shoal.dev/DatabaseOutsideVolumes';
 
+const sqliteGlobs = ['*.db', '*.db3', '*.sqlite', '*.sqlite3'];
+
 /** As `find -name` takes them: SQLite, Bolt, H2 and DuckDB; PostgreSQL, MySQL, MongoDB, and Redis with its log on. */
 export const databaseFileGlobs = [
-  '*.db',
-  '*.db3',
-  '*.sqlite',
-  '*.sqlite3',
+  ...sqliteGlobs,
+  // A database that came with the image stays untouched until SQLite's write-ahead log holds about 4 MB.
+  ...sqliteGlobs.map((glob) => `${glob}-wal`),
   '*.duckdb',
   'pg_control',
   'ibdata1',
@@ -28,6 +29,10 @@ export const databaseFileGlobs = [
 const systemFolder =
   /^\/(dev|run|etc\/(?!.*\/)|etc\/(postfix|mail|pki)|usr\/lib\/sysimage|var\/(run|log|spool|lib\/(rpm|dnf|yum|apt|dpkg|postfix|sss|nscd|nfs|plocate|mlocate|fail2ban)))(\/|$|(?<=\/))/;
 const disposableFolder = /\/\.?(pki|npm|mozilla|chromium|google-chrome|node_modules|site-packages)\//;
+/** What tools note for their own use, wherever they run: a checkout's index, a shell's history, trust and login caches. */
+const toolFolder = /\/(\.(svn|ipython|gnupg|rpmdb|pnpm-store)|\.local\/share\/(jupyter|pnpm)|\.config\/gcloud)\//;
+/** The stores of RPM and NSS, and Jupyter's journal of edits. */
+const toolFile = /\/(rpmdb\.sqlite|(cert[89]|key[34]|secmod|\.jupyter_ystore)\.db)$/;
 const disposableWord = /^(te?mp|.*caches?|sessions?|locks?|celerybeat|thumbs)$/;
 const pathsMax = 5;
 const pathLengthMax = 300;
@@ -41,12 +46,15 @@ export function strayDatabasesAmong(files: readonly string[], scratch: readonly 
   const isDisposable = (path: string): boolean =>
     systemFolder.test(path) ||
     disposableFolder.test(path) ||
+    toolFolder.test(path) ||
+    toolFile.test(path) ||
     path
       .toLowerCase()
       .split(/[^a-z]+/)
       .some((word) => disposableWord.test(word));
   const found = files
     .filter((path) => isDatabaseName(path.slice(path.lastIndexOf('/') + 1)))
+    .map((path) => path.replace(/-wal$/, ''))
     .filter((path) => !isDisposable(path) && !isScratch(path) && path.length <= pathLengthMax && !/\p{Cc}/u.test(path))
     .map((path) => path.replace(/\/(global\/pg_control|ibdata1|WiredTiger\.turtle|appendonlydir\/[^/]+)$/, '/'));
   return [...new Set(found)].sort().slice(0, pathsMax);
@@ -63,11 +71,12 @@ export function strayDatabaseText(service: string, paths: readonly string[]): st
   const isOwnFolder =
     first.endsWith('/') || /\/\.?(\w*data|db|databases?|storage|store|state|instance)$|^\/var\/lib\/./.test(folder);
   const line = `\`- ${service}-data:${isOwnFolder ? folder : '/data'}\``;
+  const scratch = paths.map((path) => JSON.stringify(path.replace(/\/$/, ''))).join(', ');
   const fix = isOwnFolder
     ? `Add ${line} to its volumes`
     : `Have it keep the database in /data, add ${line} to its volumes`;
   return (
     `${service} keeps a database in ${paths.join(', ')}, outside its volumes, and loses it whenever its container stops. ` +
-    `${fix}, and \`${service}-data:\` to the file's. If it is only a cache, add \`x-shoal: {scratch: [${JSON.stringify(first.replace(/\/$/, ''))}]}\` instead.`
+    `${fix}, and \`${service}-data:\` to the file's. If it is only a cache, add \`x-shoal: {scratch: [${scratch}]}\` instead.`
   );
 }

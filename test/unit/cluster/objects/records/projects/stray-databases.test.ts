@@ -15,6 +15,9 @@ test("a database is its file, or its server's folder", () => {
     ['/var/lib/grafana/grafana.db'],
     ['/home/node/.n8n/database.sqlite'],
     ['/srv/templates.db'],
+    ['/srv/jupyterhub/jupyterhub.sqlite'],
+    ['/root/.local/share/memos/memos.db'],
+    ['/app/seeded.db-wal', '/app/seeded.db'],
     ['/var/lib/postgresql/15/main/global/pg_control', '/var/lib/postgresql/15/main/'],
     ['/var/lib/mysql/ibdata1', '/var/lib/mysql/'],
     ['/data/appendonlydir/appendonly.aof.1.incr.aof', '/data/'],
@@ -35,6 +38,13 @@ test("caches, temporary folders, the system's files and scratch paths don't coun
     '/etc/aliases.db',
     '/etc/postfix/virtual.db',
     '/var/lib/rpm/rpmdb.sqlite',
+    '/root/.rpmdb/rpmdb.sqlite',
+    '/mnt/root/rpmdb.sqlite-wal',
+    '/opt/signer/nss/cert9.db',
+    '/opt/signer/nss/key4.db',
+    '/home/app/.local/share/jupyter/nbsignatures.db',
+    '/home/app/.ipython/profile_default/history.sqlite',
+    '/var/www/site/.svn/wc.db',
     '/run/a.db',
     '/data/dump.rdb',
     '/app/index/a.db',
@@ -47,6 +57,12 @@ test("the advice never mounts a volume over the application's code", () => {
   assert.match(strayDatabaseText('web', ['/app/data/a.db']), 'Add `- web-data:/app/data` to its volumes');
   assert.match(strayDatabaseText('db', ['/srv/pg/']), 'Add `- db-data:/srv/pg` to its volumes');
   assert.match(strayDatabaseText('web', ['/app/a.db']), 'keep the database in /data, add `- web-data:/data`');
+});
+
+test('the line for a cache silences all that was found', () => {
+  const files = ['/app/a.db', '/app/a.db-wal', '/srv/b.db', '/srv/pg/global/pg_control'];
+  const [, scratch] = /scratch: (\[.*\])/.exec(strayDatabaseText('web', strayDatabasesAmong(files, [])));
+  assert.equal(strayDatabasesAmong(files, JSON.parse(scratch)), []);
 });
 
 test("PostgreSQL's VOLUME hides a volume above it up to version 17", () => {
