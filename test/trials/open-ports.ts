@@ -271,6 +271,7 @@ async function hideNoVisitor(stage) {
     },
     balancer(namespace, 'traefik', 80, { selector: labels, externalTrafficPolicy: 'Local' }),
   );
+  await first.kubectl('-n', namespace, 'annotate', 'service', 'traefik', 'shoal.dev/public-ports=80/TCP');
   await stage.expect(outsider, 80, [outsider], [first.ip]);
   const { spec } = JSON.parse(await first.kubectl('-n', namespace, 'get', 'service', 'traefik', '-o', 'json'));
   await stage.expect(vpnClient, spec.ports[0].nodePort, [vpnClient, standIn]);

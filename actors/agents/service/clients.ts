@@ -40,6 +40,6 @@ function sideClientsOf(service: Service): readonly Subnet[] | null {
     return hasProvider ? [...ranges, ...privateRanges] : ranges;
   }
   // An ingress that didn't get ports 80 and 443 is reached at its node ports.
-  const isRestricted = isIngressService(service) ? own?.status === 'True' : listsPublicPorts(service);
+  const isRestricted = listsPublicPorts(service) && (!isIngressService(service) || own?.status === 'True');
   return isRestricted ? privateRanges : null;
 }

@@ -3,7 +3,11 @@
 import { conditionOf, isReady, isReadyNode } from '../../../cluster/objects/conditions.ts';
 import { isTerminating } from '../../../cluster/objects/kinds/pod-state.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
-import { publicPortsAnnotation } from '../../../cluster/objects/network/public-ports.ts';
+import {
+  listsPublicPorts,
+  portListText,
+  publicPortsAnnotation,
+} from '../../../cluster/objects/network/public-ports.ts';
 import type { AcmeSettings } from '../../../cluster/objects/network/acme.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../../cluster/objects/types.ts';
 import type { DaemonSet } from '../../../cluster/objects/kinds/workloads.ts';
@@ -43,9 +47,15 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
   return isDefault;
 }
 
-/** Has visitors pass the hosts' rules for Docker's ports. An upgrade leaves this out, since those may close the sites. */
+/**
+ * Makes the ingress's node ports private, and has visitors pass the hosts' rules for Docker's ports. An upgrade leaves
+ * this out, since either may close the sites. A list that is there already is the owner's.
+ */
 export async function listPublicPorts(client: Client): Promise<void> {
-  await client.patch(ingressService, { metadata: { annotations: { [publicPortsAnnotation]: '80/TCP,443/TCP' } } });
+  const service = await client.get<Service>(ingressService);
+  if (service === null || listsPublicPorts(service)) return;
+  const annotations = { [publicPortsAnnotation]: portListText(service.spec.ports ?? []) };
+  await client.patch(ingressService, { metadata: { annotations } });
 }
 
 export async function mayBeDefault(client: Client): Promise<boolean> {

@@ -16,11 +16,12 @@ export function ipv6Redirects(
   const service = `${ingressNames.namespace}/${ingressNames.proxy}:`;
   return routes
     .filter(({ name, protocol, port }) => name.startsWith(service) && protocol === 'TCP' && [80, 443].includes(port))
-    .flatMap(({ port, local, externalAddresses }): Redirect | Ipv6Obstacle | [] => {
+    .flatMap(({ port, local, externalAddresses, clients }): Redirect | Ipv6Obstacle | [] => {
       const own = externalAddresses?.find(({ ip }) => ip === self?.address);
       const backend = local?.backends[0];
       if (own === undefined || backend === undefined) return [];
       if (busyPorts.includes(port) && access?.takeoverPorts.includes(portName(port, 'TCP')) !== true) return 'port';
+      if (clients !== undefined) return 'ranges';
       const sourceLists = [ipv6?.sourceRanges ?? null, own.sourceRanges && (own.ipv6SourceRanges ?? [])].filter(
         (ranges) => ranges !== null,
       );

@@ -7,6 +7,7 @@ import { audienceOf } from '../../../cluster/objects/network/public-ports.ts';
 import { formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { withoutReopening } from '../../../runtime/admin/deploy/changes/port-access.ts';
+import { listPublicPorts } from '../../../runtime/admin/ingress/installation.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
 const port = (number, ip) => ({ target: number, published: String(number), protocol: 'tcp', host_ip: ip });
@@ -118,6 +119,18 @@ test("only the provider's balancer gets past source ranges at a node port", () =
   assert.equal(clientsOf({ loadBalancer, conditions: [{ type: 'shoal.dev/LoadBalancerReady' }] }), ['192.0.2.0/24']);
   assert.ok(clientsOf({ loadBalancer }).includes('10.0.0.0/8'));
 });
+
+test("an upgrade leaves the ingress's node ports open, until `shoal ingress enable`", () =>
+  withShop(composeFile({}), async ({ cluster }) => {
+    function access() {
+      const service = get(cluster.state(), 'core/services/shoal-ingress/traefik');
+      const { clients, nodePortClients, skipsDockerRules = false } = accessTo(service, service.spec.ports[1]);
+      return { isPublic: clients === undefined, hasPublicNodePort: nodePortClients === undefined, skipsDockerRules };
+    }
+    assert.equal(access(), { isPublic: true, hasPublicNodePort: true, skipsDockerRules: true });
+    await listPublicPorts(cluster.client);
+    assert.equal(access(), { isPublic: true, hasPublicNodePort: false, skipsDockerRules: false });
+  }));
 
 test("a service on the host's network is a problem on a public address, until its file accepts that", () => {
   const fileOf = (more) => composeFile({ turn: { image: 'shop/app:1', network_mode: 'host', ...more } });
