@@ -61,9 +61,9 @@ export function isPrivate(ip: string): boolean {
   return privateRanges.some((range) => contains(range, ip));
 }
 
-/** Whether it is an address that the internet may route to. */
+/** Whether it is an address that the internet may route to. Link-local ones and those for benchmarks are not. */
 export function isPublic(ip: string): boolean {
-  return isIpv4(ip) && !isPrivate(ip) && !isLoopback(ip) && !ip.startsWith('169.254.');
+  return isIpv4(ip) && !isPrivate(ip) && !isLoopback(ip) && !/^(169\.254|198\.1[89])\./.test(ip);
 }
 
 export const privateRanges: readonly Subnet[] = [
