@@ -30,6 +30,7 @@ import { openProject, servicesOf, unfinishedImports } from '../../admin/compose/
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { projectVolumes } from '../../admin/compose/volumes.ts';
 import type { ProjectVolume } from '../../admin/compose/volumes.ts';
+import { warnOfOtherProject } from './other-project.ts';
 import { isProtectedProject } from '../../admin/compose/protection.ts';
 import { remember } from '../../admin/deploy/live/choices.ts';
 import { namespaceFor } from '../../admin/deploy/live/history.ts';
@@ -108,6 +109,7 @@ export async function importData(
 
     // Every question comes before the first change.
     const isProtected = await isProtectedProject(client, namespace);
+    if (isProtected && existing.size > 0) await warnOfOtherProject(held, flags);
     const empty: ProjectVolume[] = [];
     for (const { volume, place } of moves.filter((each) => existing.has(each.volume.claim)))
       await inClaim(volume, async (target) => {

@@ -12,6 +12,7 @@ import { canUndelete, fateText } from '../../admin/compose/fate-text.ts';
 import { prepareFreshFiles } from '../../admin/compose/fresh-files.ts';
 import { startServices, stopServices, withDependencies, withFollowers } from '../../admin/compose/lifecycle.ts';
 import { listOneOffs, removePod } from '../../admin/compose/one-off-pod.ts';
+import { warnOfOtherProject } from './other-project.ts';
 import { isFolderVolume, isOwnedVolume } from '../../admin/compose/owned-volumes.ts';
 import { labelsOf, openProject, refuseUnfinishedImports, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
@@ -187,6 +188,7 @@ async function takeDown(project: LiveProject, names: readonly string[], flags: D
   );
   const fates = await fatesOf(client, namespace, claims, !isProtected);
   const losses = isProtected ? lossesOfDown(services, installed, fates) : [];
+  if (isProtected) await warnOfOtherProject(project, flags);
   await confirmLosses({ project: project.name, losses }, flags);
 
   // `--confirm` has skipped the list of losses, but these can't be undone.

@@ -7,7 +7,7 @@ import type { CheckoutId, Choices } from '../../admin/deploy/live/choices.ts';
 import { isOurs, kinds, workloadsIn } from '../../admin/deploy/live/installed.ts';
 import type { Releases } from '../../admin/deploy/releases/releases.ts';
 import { withCheckoutIds } from '../../admin/deploy/sources/checkout-ids.ts';
-import { signOfOtherProject } from '../../admin/deploy/sources/other-project.ts';
+import { otherProjectText, signOfOtherProject } from '../../admin/deploy/sources/other-project.ts';
 import type { Checkout } from '../../admin/deploy/sources/record.ts';
 import type { ClusterFacts } from '../../admin/deploy/surroundings.ts';
 
@@ -36,7 +36,7 @@ export async function settleCheckout(
   if (sign !== null) {
     const project = checkout.project.name;
     const losses = [
-      `this folder may hold another project with the same name, because ${sign}`,
+      otherProjectText(sign),
       `it would take over the services and data of ${project}; to run beside it, choose another name with -p`,
     ];
     if (flags.dryRun === true) warn(losses.join('; '));

@@ -26,6 +26,9 @@ withCompose('another folder with the same name needs consent to take a project o
       /web would run shop\/blog:1 instead of shop\/web:2\n.* -p\n.*--confirm shop/,
     );
     assert.match(await shop.succeedsAsTyped(`${blog} --dry-run`), 'warning: this folder may hold another project');
+    const down = `${blog.replace('deploy', 'compose')} down -v`;
+    assert.match(await shop.failsAsTyped(down), /warning: this folder may hold another project[^]*--confirm shop/);
+    assert.not.match(await shop.failsAsTyped(down.replace('blog', 'colleague')), 'another project');
     assert.is(shop.tagsOf('web'), '2');
     await shop.succeedsAsTyped(`${blog} --confirm shop`);
     await shop.succeedsAsTyped(blog);

@@ -51,6 +51,9 @@ export async function signOfOtherProject(evidence: Evidence): Promise<string | n
   return sibling === undefined ? null : `the running one was deployed from ./${sibling.path} of this repository`;
 }
 
+export const otherProjectText = (sign: string): string =>
+  `this folder may hold another project with the same name, because ${sign}`;
+
 /** The image's name without its registry, owner and tag, all of which change in a project's life. */
 const programName = (image: string): string => posix.basename(parseImageName(image)?.repository ?? image);
 
