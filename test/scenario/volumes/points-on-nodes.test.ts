@@ -118,6 +118,32 @@ test('a deployment that gets no point stops, unless the flag or the file lets it
     assert.equal([shop.tagsOf('db'), shop.files()], ['2', []]);
   }));
 
+test('a point pauses nothing if the schedule allows no pause', () =>
+  withoutRepository(release(1), async (shop) => {
+    const destination = { key: 'a2V5', repository: null, directory: '/backups' };
+    await shop.cluster.client.request('PATCH', '/shoal/v1/backup/schedule', { destination, pauseMsMax: 0 });
+    assert.match(await shop.fails('deploy', release(2)), /nothing was changed.*--max-pause is 0s.*--no-restore-point/);
+    assert.equal([shop.tagsOf('db'), shop.points()], ['1', []]);
+  }));
+
+test("pruning a deleted claim erases its copy in a point, and not its successor's", () =>
+  withoutRepository(release(1), async (shop) => {
+    async function deleteWithPoint(tag) {
+      const volume = shop.volume();
+      await shop.succeeds('deploy', release(tag));
+      await shop.succeeds('compose down -v --confirm shop');
+      return volume;
+    }
+    const first = await deleteWithPoint(2);
+    await shop.succeeds('deploy');
+    const second = await deleteWithPoint(3);
+    await shop.succeeds(`volume prune ${first} --yes`);
+    await shop.sleep(5_000);
+    assert.is(shop.files().length, 1);
+    await shop.succeeds(`volume prune ${second} --yes`);
+    await shop.reaches(() => shop.files().length + shop.points().length === 0);
+  }));
+
 test('a point goes to another copy if its node restarts before the snapshot', () =>
   withoutRepository(
     release(1, 'replicated'),

@@ -162,6 +162,8 @@ function planPoint(
   const tasks: BackupTask[] = [];
   const pauseMsMax = pauseLimit(state);
   for (const { claim } of fates.filter(({ reason }) => reason === '')) {
+    if (repository === null && pauseMsMax === 0 && isLocal(state, namespace, claim))
+      return problem(409, 'Conflict', `volume ${claim}: ${unpausedRefusal}`);
     const task = newTask(
       state,
       { action: 'backup', claim: `${namespace}/${claim}`, repository, pauseMsMax, tags },
@@ -262,8 +264,8 @@ function whyUnsaved(state: State, namespace: string, name: string): string {
   return isForeign ? 'it is neither local nor replicated' : fateOf(state, claim).reason;
 }
 
-/** A point may pause a pod as long as a backup may. One that stays on the nodes has no other way to get its instant. */
-function pauseLimit(state: State): number {
-  const scheduledMs = backupsOf(state)?.schedule?.pauseMsMax ?? 0;
-  return scheduledMs === 0 && pointRepository(state) === null ? volumeTaskLimits.pauseMsDefault : scheduledMs;
-}
+/** A point may pause a pod as long as a backup may. */
+const pauseLimit = (state: State): number => backupsOf(state)?.schedule?.pauseMsMax ?? volumeTaskLimits.pauseMsDefault;
+
+const unpausedRefusal =
+  "a point without a repository must pause the pods of a local volume, and the backup schedule's --max-pause is 0s";

@@ -9,8 +9,9 @@ import { localVolumeOf, storage, volumeKey } from '../../../../../cluster/object
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
-import { deletedVolumes } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
-import { badRequest, problem } from '../../../../../cluster/protocol/status.ts';
+import { deletedVolumes, isHeld } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
+import type { DeletedVolume } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
+import { badRequest, isProblem, problem } from '../../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../../cluster/protocol/status.ts';
 import { boundVolumeOf } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { namespaceNamed } from '../../../../../cluster/state/projects/previews.ts';
@@ -79,8 +80,34 @@ export function planReservation(state: State, request: unknown, birth: () => Bir
 export const isNamedBy = ({ name, namespace, claim }: DeletedSummary, given: unknown): boolean =>
   given === name || given === `${namespace}/${claim.metadata.name}`;
 
-/** The write that has a deleted volume erased, or why it can't be. */
-export function erasureOf(state: State, { name }: DeletedSummary): Op | Problem {
+/** The writes that have a deleted volume erased, with its copies in restore points, or why it can't be. */
+export function erasuresOf(state: State, deleted: DeletedSummary): readonly Op[] | Problem {
+  const own = erasureOf(state, deleted);
+  if (isProblem(own)) return own;
+  const copies = pointCopiesOf(state, deleted);
+  const held = copies.find((copy) => copy.phase === 'releasing' || isHeld(copy));
+  if (held === undefined)
+    return [own, ...copies.map((copy) => updateOp(deletedVolumes, copy, { ...copy, phase: 'erasing' }))];
+  return problem(
+    409,
+    'Conflict',
+    `nothing was erased, because the restore point ${held.point?.name} has a copy of ${deleted.name}, and is in use ` +
+      `or set aside; let the project's command end, or run \`shoal compose -p ${deleted.namespace} dismiss\``,
+  );
+}
+
+/** Those that were taken of its claim since the deletion before it. */
+function pointCopiesOf(state: State, { name }: DeletedSummary): DeletedVolume[] {
+  const record = deletedVolumeNamed(state, name);
+  if (record === null) return [];
+  const earlier = list<DeletedVolume>(state, deletedVolumes)
+    .filter(({ claim }) => claim.namespaceUid === record.claim.namespaceUid && claim.name === record.claim.name)
+    .filter(({ serial, phase }) => serial < record.serial && phase !== 'erasing')
+    .toSorted((a, b) => a.serial - b.serial);
+  return earlier.slice(earlier.findLastIndex(({ point }) => point === undefined) + 1);
+}
+
+function erasureOf(state: State, { name }: DeletedSummary): Op | Problem {
   const record = deletedVolumeNamed(state, name);
   if (record?.phase === 'releasing')
     return problem(429, 'TooManyRequests', `the volume ${name} is still being released; try again in a moment`);

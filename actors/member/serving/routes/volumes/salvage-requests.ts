@@ -44,7 +44,7 @@ import type { State } from '../../../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { displaceChores } from '../../../../leader/controllers/chores/machine.ts';
 import { canComeBack, deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
-import { erasureOf, isNamedBy } from './deleted-requests.ts';
+import { erasuresOf, isNamedBy } from './deleted-requests.ts';
 
 /** A request with `dryRun` gets the answer alone. */
 export interface Plan {
@@ -288,9 +288,9 @@ export function planPrune(state: State, request: unknown, birth: () => Birth): P
   if (absent !== undefined) return conflict(`node ${absent.node} is not ready`);
   const ops: Op[] = [];
   for (const each of deleted) {
-    const erasure = erasureOf(state, each);
-    if (isProblem(erasure)) return erasure;
-    ops.push(erasure);
+    const erasures = erasuresOf(state, each);
+    if (isProblem(erasures)) return erasures;
+    ops.push(...erasures);
   }
   for (const volume of new Set(files.map((file) => file.volume))) {
     const record = recordOf(state, volume);
