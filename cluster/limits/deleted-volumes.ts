@@ -3,8 +3,10 @@
 export const deletedVolumeLimits = {
   /** How long it is kept, if its room isn't needed. */
   hours: 7 * 24,
-  /** How long a leader of release 0.11.0 keeps it. */
-  hoursBeforeUpgrade: 24,
+  /** The length of such an hour. A simulated week shortens it. */
+  hourMs: 3_600_000,
+  /** How long its PersistentVolume is retained instead, if it is a CSI driver's or the feature level is below 12. */
+  hoursRetained: 24,
   /** No quota counts deleted volumes, and each has a record in the state. A further one replaces the oldest. */
   perNamespaceMax: 100,
   perClusterMax: 1_000,
@@ -16,6 +18,8 @@ export const deletedVolumeLimits = {
   /** It goes sooner, up to this multiple, if the disk would be full within `horizonMs` at its latest rate. */
   thresholdsMax: 4,
   horizonMs: 4_000,
+  /** How fast a busy disk is taken to erase files. With many of them, the erasure begins sooner still. */
+  filesErasedPerMs: 5,
   /** How long the room of erased data may take to show. Btrfs commits every 30 s. */
   lateRoomMsMax: 40_000,
   /** The threshold that applies if evictions begin lower or are off: this share of the disk, up to these amounts. */

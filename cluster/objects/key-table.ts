@@ -293,7 +293,7 @@ export const keyTable = {
   },
   'keep-volume': {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'drop', needs: null,
-    help: 'Below feature level 12, its volume is kept once it is deleted. From then on, [all are](../guides/storage.md#deleted-data).',
+    help: 'Once it is deleted, its volume is [kept for a day](../guides/storage.md#deleted-data) even if a CSI driver provides it, or the feature level is below 12.',
   },
   'kept': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,

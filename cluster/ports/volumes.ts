@@ -27,9 +27,10 @@ export type VolumeCall =
   /**
    * Replies with the `amounts` that a deleted claim's data takes, or that it `isMissing`. That includes data whose
    * deletion was cut short, and this finishes it. Fails if the data's disk is not mounted.
+   * With `marks`, it notes on the disk that the data may be erased. The reply says whether it `isMarked`.
    */
-  | { readonly call: 'measure-deleted'; readonly handle: string }
-  /** The same without the `amounts`, which take long to measure. */
+  | { readonly call: 'measure-deleted'; readonly handle: string; readonly marks?: boolean }
+  /** The same without the `amounts`, which take long to measure. Like a `set-up`, it removes the mark durably. */
   | { readonly call: 'find-deleted'; readonly handle: string }
   /** Unmounts the pod's subPaths, which keep their volumes in use. */
   | { readonly call: 'release-sub-paths'; readonly pod: string }
@@ -59,8 +60,16 @@ export interface SubPathCall {
   readonly name: string;
   readonly volumePath: string;
   readonly subPath: string;
-  /** Set for an image's `VOLUME`. While the directory is empty and root's, it gets the volume's mode, and this owner. */
-  readonly forImageVolume?: { readonly owner: number | undefined };
+  /**
+   * Set for an image's `VOLUME`. While the directory is empty, it gets the image's files. If it is root's too, it gets
+   * the volume's mode, and this owner.
+   */
+  readonly forImageVolume?: ImageFolder & { readonly owner: number | undefined };
+}
+
+export interface ImageFolder {
+  readonly image: string;
+  readonly path: string;
 }
 
 /** Creates a mount point inside a `files` volume. A runtime can't create one in a read-only mount. */
@@ -186,6 +195,7 @@ export interface VolumeResult {
   readonly amounts?: Amounts;
   /** The claim has no directory. */
   readonly isMissing?: true;
+  readonly isMarked?: true;
 }
 
 export type VolumeReply = (VolumeResult & { readonly ok: true }) | { readonly ok: false; readonly message: string };

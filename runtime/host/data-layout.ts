@@ -109,7 +109,12 @@ export const parts = {
     folder(
       'volumes',
       trees(`(pvc|point)-${uid}(~|~erased)?`, 'shoal-snapshot(-\\d+)?', 'shoal-drill'),
-      files(`pvc-${uid}.[\\w-]+.(img~?|state)`, `point-${uid}(~erased)?`, 'shoal-disk-speed'),
+      files(
+        `pvc-${uid}.[\\w-]+.(img~?|state)`,
+        `point-${uid}(~erased)?`,
+        `(pvc|point)-${uid}~deleted`,
+        'shoal-disk-speed',
+      ),
     ),
   ],
 } as const satisfies Record<string, Layout>;

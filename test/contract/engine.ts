@@ -337,6 +337,9 @@ export function engineContract(it) {
     await files.unpack(busybox, source);
     assert.equal(readdirSync(volumes), ['files']);
     assert.is(readlinkSync(join(source, 'bin/sh')), 'busybox');
+    mkdirSync(join(volumes, 'folder'));
+    await files.unpack(busybox, join(volumes, 'folder'), '/bin');
+    assert.equal(readdirSync(join(volumes, 'folder')), readdirSync(join(source, 'bin')));
     const mounts = [{ source, target: '/v', readOnly: true }];
     const id = await launch(harness, '/v/bin/busybox cmp /v/bin/busybox /bin/busybox', {
       mounts,

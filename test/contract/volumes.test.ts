@@ -74,6 +74,35 @@ rootTest("the folder of an image's VOLUME is handed to the container's user, unl
   assert.is(await accessAfter('plain', undefined), '755 0:0');
 });
 
+rootTest("the empty folder of an image's VOLUME gets the image's files, also after an interruption", async () => {
+  const asked = [];
+  async function unpack(image, path, folder) {
+    asked.push(`${image} ${folder}`);
+    fs.mkdirSync(join(path, 'lib'), 0o750);
+    fs.writeFileSync(join(path, 'lib/index.js'), 'code', { mode: 0o640 });
+    fs.chownSync(join(path, 'lib/index.js'), 33, 34);
+    fs.symlinkSync('/etc/passwd', join(path, 'link'));
+  }
+  const { volumes, hostPath: volumePath } = realNode({ engine: { sees: async () => true, unpack } });
+  async function filesAfter(subPath, ...present) {
+    for (const path of present) fs.mkdirSync(join(volumePath, subPath, path), { recursive: true });
+    const forImageVolume = { image: 'app:1', path: `/app/${subPath}`, owner: undefined };
+    await volumes.must({ call: 'sub-path', pod: 'a', name: subPath, volumePath, subPath, forImageVolume });
+    return fs.readdirSync(join(volumePath, subPath)).sort();
+  }
+  assert.equal(await filesAfter('new'), ['lib', 'link']);
+  assert.equal(
+    [access(join(volumePath, 'new/lib')), access(join(volumePath, 'new/lib/index.js'))],
+    ['750 0:0', '640 33:34'],
+  );
+  assert.is(read(join(volumePath, 'new/lib/index.js')), 'code');
+  assert.is(fs.readlinkSync(join(volumePath, 'new/link')), '/etc/passwd');
+  assert.equal(await filesAfter('used', 'rows'), ['rows']);
+  assert.equal(await filesAfter('half-copied', '.shoal-image-1/lib'), ['lib', 'link']);
+  assert.equal(await filesAfter('half-moved', 'first', '.shoal-image/second'), ['first', 'second']);
+  assert.equal(asked, ['app:1 /app/new', 'app:1 /app/half-copied']);
+});
+
 test('a reader sees all of one version or all of the next', async () => {
   const { volumes } = realNode();
   const version = (n) => files({ first: `${n}`, 'sub/last': `${n}` });

@@ -93,7 +93,13 @@ export function volumesContract(test, adapter, createNode) {
     assert.is(read(`${path}/pg/data/row`), 'committed');
     const { amounts } = await volumes.must({ call: 'measure-deleted', handle: 'pvc-1' });
     assert.ok(amounts.bytes >= 'committed'.length && amounts.inodes >= 3, JSON.stringify(amounts));
+    const isMarked = async (marks) =>
+      (await volumes.must({ call: 'measure-deleted', handle: 'pvc-1', marks })).isMarked;
+    assert.equal([await isMarked(false), await isMarked(true), await isMarked(false)], [undefined, true, true]);
     assert.equal(await volumes.call({ call: 'find-deleted', handle: 'pvc-1' }), { ok: true });
+    assert.equal([await isMarked(false), await isMarked(true)], [undefined, true]);
+    await volumes.setUp('data', { kind: 'local', handle: 'pvc-1' });
+    assert.equal([await isMarked(false), await isMarked(true)], [undefined, true]);
     for (let i = 0; i < 2; i += 1) await volumes.must({ call: 'delete-local', handle: 'pvc-1' });
     for (const call of ['find-deleted', 'measure-deleted'])
       assert.equal(await volumes.call({ call, handle: 'pvc-1' }), { ok: true, isMissing: true });

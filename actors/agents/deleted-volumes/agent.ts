@@ -1,17 +1,23 @@
 // Keeps the data of deleted volumes on this node until the leader gives it up, or the disk needs its room. The rest of
-// the node counts that room as free, so erasing must never wait for a quorum. It does wait for the state to catch up
-// after a restart, because a stored state may call a volume deleted that has come back since.
+// the node counts that room as free, so erasing must never wait for a quorum. After a restart, the stored state may call a
+// volume deleted that has come back since. So until the state has caught up, only what is marked on the disk is erased.
 
 import { splitKey } from '../../../cluster/ids.ts';
 import { deletedVolumeLimits } from '../../../cluster/limits/deleted-volumes.ts';
 import { sharingLimits } from '../../../cluster/limits/sharing.ts';
 import { shortOfRoomAnnotation } from '../../../cluster/objects/kinds/kept-volumes.ts';
-import { deletedVolumes, firstToErase, holderOn } from '../../../cluster/objects/records/volumes/deleted-volume.ts';
+import {
+  dataText,
+  deletedVolumes,
+  firstToErase,
+  holderOn,
+} from '../../../cluster/objects/records/volumes/deleted-volume.ts';
 import type { DeletedVolume } from '../../../cluster/objects/records/volumes/deleted-volume.ts';
 import type { Amounts, SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { Room } from '../../../cluster/ports/room.ts';
 import { supports } from '../../../cluster/state/level.ts';
 import { list } from '../../../cluster/state/query.ts';
+import { formerClaimOf } from '../../../cluster/state/volumes/deleted-volumes.ts';
 import { sum } from '../../../cluster/sum.ts';
 import { createRecorder } from '../../core/recorder.ts';
 import { startRoot } from '../../core/root.ts';
@@ -22,7 +28,7 @@ import { hasVolumesPort } from '../pod/volumes/calls.ts';
 import { syncMachine } from '../pod/volumes/sync-machine.ts';
 import { createHolding } from './holding.ts';
 import type { Holding } from './holding.ts';
-import { isRoomComing, nextReading, noAmounts, readingPauseMs, shortUnit } from './shortage.ts';
+import { isRoomComing, nextReading, noAmounts, outrunUnit, readingPauseMs, shortUnit } from './shortage.ts';
 import type { Erasure, Reading } from './shortage.ts';
 
 export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomMaker) | null {
@@ -95,7 +101,10 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
   function eraseNext(): void {
     if (all().some((holding) => holding.isErasing())) return;
     const asked = { bytes: -sum(requests.map(({ bytes }) => bytes)), inodes: 0 };
-    const unit = reading === null ? undefined : shortUnit(reading.room, asked, reading.fallPerMs);
+    const unit =
+      reading === null
+        ? undefined
+        : (shortUnit(reading.room, asked, reading.fallPerMs) ?? outrunUnit(reading, nextAmounts));
     const due = all().find((holding) => holding.isDue());
     const victim = due ?? (unit && victimFor(unit));
     if (awaited !== null && (reading === null || !isRoomComing(awaited, reading))) awaited = null;
@@ -121,20 +130,22 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
     return first && candidates.get(first);
   }
 
+  /** What the next erasure for that unit would free, and what all of them would. */
+  const nextAmounts = (unit: SpaceUnit): Amounts[] => [victimFor(unit)?.offered() ?? noAmounts, offered()];
+
   function grantRequests(): void {
     const granted = requests;
     requests = [];
     for (const { done } of granted) done();
   }
 
-  function announce({ claim, at, point }: DeletedVolume, failure: string | null, wasForRoom: boolean): void {
-    const node = ownNode(services);
-    const origin = point === undefined ? `, which was deleted at ${at}` : ` in the restore point ${point.name}`;
-    const data = `the data of claim ${claim.namespace}/${claim.name}${origin}`;
-    if (node === null) return;
-    if (failure !== null) recorder.event(node, 'Warning', 'VolumeFailedDelete', `Can't erase ${data}: ${failure}`);
-    else if (wasForRoom)
-      recorder.event(node, 'Warning', 'DeletedDataErased', `The disk needed room, so the node erased ${data}.`);
+  function announce(record: DeletedVolume, failure: string | null, wasForRoom: boolean): void {
+    const subject = formerClaimOf(services.state(), record) ?? ownNode(services);
+    if (subject === null) return;
+    const warn = (reason: string, message: string): void => recorder.event(subject, 'Warning', reason, message);
+    const { name } = services.self;
+    if (failure !== null) warn('VolumeFailedDelete', `Node ${name} can't erase ${dataText(record)}: ${failure}`);
+    else if (wasForRoom) warn('DeletedDataErased', `Node ${name} needed room, so it erased ${dataText(record)}.`);
   }
 
   /** One at a time, because walking a directory is slow. */
@@ -150,6 +161,7 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
 
   /** Lets a command say beforehand that the data which it deletes would not be kept. */
   function publishShortage(): void {
+    if (services.isStale?.() === true) return;
     if (isAnnotating || reading === null || !supports(services.state(), 'deleted-volumes')) return;
     const isShort = shortUnit(reading.room, offered()) !== undefined;
     const op = annotateOp(ownNode(services), shortOfRoomAnnotation, isShort ? 'true' : undefined);
@@ -163,7 +175,6 @@ export function createDeletedVolumeAgent(services: PeerServices): (Agent & RoomM
   }
 
   function start(): void {
-    if (isStarted || services.isStale?.() === true) return;
     isStarted = true;
     wake();
   }

@@ -10,17 +10,19 @@ import { localVolumesOn } from '../pod/volumes/local-data.ts';
 
 const handleOf = ({ volume }: DeletedVolume): string => localVolumeOf(volume)?.handle ?? '';
 
-/** `done` gets null if that has failed. */
+/** `done` gets null if that has failed. It also learns whether the disk itself says that the data may be erased. */
 export function measureData(
   services: PeerServices,
   record: DeletedVolume,
-  { copy }: Holder,
-  done: (report: Holder['report']) => void,
+  holder: Holder,
+  done: (report: Holder['report'], isMarked?: boolean) => void,
 ): void {
+  const { copy } = holder;
   if (copy === undefined) {
-    return callVolumes(services, { call: 'measure-deleted', handle: handleOf(record) }, (reply) => {
+    const marks = services.isStale?.() !== true && !isTakenOver(services, record, holder);
+    return callVolumes(services, { call: 'measure-deleted', handle: handleOf(record), marks }, (reply) => {
       if (reply.ok && reply.isMissing) return done('missing');
-      done((reply.ok && reply.amounts) || null);
+      done((reply.ok && reply.amounts) || null, reply.ok && reply.isMarked);
     });
   }
   callEngine(services, { call: 'list-copies' }, (reply) => {

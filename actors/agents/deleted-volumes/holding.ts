@@ -36,6 +36,8 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
   let found: Holder['report'] = null;
   /** The data was found while the record was held, as it has been ever since. */
   let isConfirmed = false;
+  /** The disk says that nobody has asked for the data, so a stored state is right to call it deleted. */
+  let isMarked = false;
   let erasures = 0;
   let misses = 0;
   let isConfirming = false;
@@ -46,7 +48,8 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
     notBeforeMs[step] = services.nowMs() + deletedVolumeLimits.retryMs;
   };
   const isAtRest = (): boolean => stage === 'present' || stage === 'failed';
-  const mayErase = (): boolean => isAtRest() && mayTry('erase');
+  const isStale = (): boolean => services.isStale?.() === true;
+  const mayErase = (): boolean => isAtRest() && mayTry('erase') && (isMarked || !isStale());
 
   function nextHolders(): readonly Holder[] {
     const { hasConfirmed: _, ...own } = holder();
@@ -72,12 +75,13 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
     // A failure may have come halfway, so what is left is of no use.
     isDue: () => mayErase() && (holding.record.phase === 'erasing' || (stage === 'failed' && found === 'missing')),
     needsMeasuring() {
-      if (!isAtRest() || holding.record.phase === 'erasing' || isHeld(holding.record)) return false;
+      if (!isAtRest() || (holding.record.phase === 'erasing' && !isStale()) || isHeld(holding.record)) return false;
       // The disk of missing data may be mounted later.
       return mayTry('measure') && (found === null || found === 'missing');
     },
     measure(done) {
-      measureData(services, holding.record, holder(), (report) => {
+      measureData(services, holding.record, holder(), (report, hasMark = false) => {
+        isMarked = hasMark;
         misses = report === null || report === 'missing' ? misses + 1 : 0;
         const { retryMs, lookAgainMsMax } = deletedVolumeLimits;
         if (misses > 0) notBeforeMs.measure = services.nowMs() + backoffMs(misses, retryMs, lookAgainMsMax);
@@ -89,6 +93,7 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
       if (!isAtRest() || !isHeld(holding.record) || isConfirmed || isConfirming || !mayTry('confirm')) return;
       const erasuresBefore = erasures;
       isConfirming = true;
+      isMarked = false;
       hasData(services, holding.record, holder(), (isPresent) => {
         isConfirming = false;
         isConfirmed = isPresent === true && erasures === erasuresBefore;
@@ -114,7 +119,7 @@ export function createHolding(services: PeerServices, first: DeletedVolume): Hol
     report(done) {
       const { record } = holding;
       const holders = nextHolders();
-      if (isReporting || !mayTry('report') || sameContent(holders, record.holders)) return;
+      if (isReporting || isStale() || !mayTry('report') || sameContent(holders, record.holders)) return;
       isReporting = true;
       services.submit([updateOp(deletedVolumes, record, { ...record, holders })], null, (outcome) => {
         const isRace = outcome.ok || outcome.refusal.reason === 'Conflict';

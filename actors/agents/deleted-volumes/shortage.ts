@@ -23,6 +23,25 @@ export function shortUnit(room: Room, more: Amounts, fallPerMs: Amounts = noAmou
   });
 }
 
+/**
+ * The unit that would run short during one of these erasures, unless it begins now. Many small files take long to
+ * erase, and a writer may fill the disk faster than that empties it.
+ */
+export function outrunUnit(
+  { room, fallPerMs }: Reading,
+  erasuresFor: (unit: SpaceUnit) => readonly Amounts[],
+): SpaceUnit | undefined {
+  const { thresholdsMin, filesErasedPerMs } = deletedVolumeLimits;
+  return units
+    .filter((unit) => room.capacity[unit] > 0 && fallPerMs[unit] > 0)
+    .find((unit) =>
+      erasuresFor(unit).some((erased) => {
+        const written = (fallPerMs[unit] * erased.inodes) / filesErasedPerMs;
+        return room.free[unit] + erased[unit] - written < thresholdsMin * thresholdIn(room, unit);
+      }),
+    );
+}
+
 export interface Reading {
   readonly atMs: number;
   readonly room: Room;

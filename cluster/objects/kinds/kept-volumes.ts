@@ -1,5 +1,5 @@
 // What a PersistentVolume remembers of its deleted claim, and how deleted volumes are listed. Usually the memory passes
-// to a `DeletedVolume` at once. It stays on a volume that is retained, as all are below feature level 12.
+// to a `DeletedVolume` at once. It stays on a volume that is retained, such as a CSI driver's.
 
 import { deletedVolumeLimits } from '../../limits/deleted-volumes.ts';
 import { shoalKey } from '../keys.ts';
@@ -8,7 +8,7 @@ import { count, having, optional, text } from '../values/shape.ts';
 import { confinedClaimAnnotation } from './open-volumes.ts';
 import type { PersistentVolume } from './storage.ts';
 
-/** On a claim, with "true". A leader of release 0.11.0 keeps only what asks for it. */
+/** On a claim, with "true". Its volume is retained for a day, as a project's is, if no node can keep its data. */
 export const keepVolumeAnnotation = shoalKey('keep-volume');
 /** On a claim: the time of the command that deletes it. */
 export const keptAtAnnotation = shoalKey('kept-at');
@@ -48,8 +48,8 @@ export interface KeptVolume {
 
 /**
  * `empty`: it has never been used. `disposable`: it belongs to a preview, a pod or a task. `retained`: its
- * PersistentVolume stays. `foreign`: its driver decides. `kept-for-a-day` and `unsupported`: the feature level
- * is below 12.
+ * PersistentVolume stays. `foreign`: its driver decides. `unsupported`: the feature level is below 12.
+ * `kept-for-a-day`: it would be one of those two, but is a project's.
  */
 export type Fate =
   | { readonly is: 'no-room'; readonly nodes: readonly string[] }
@@ -58,9 +58,9 @@ export type Fate =
 export interface Keeping {
   /** A later namespace of the same name may be someone else's. */
   readonly namespaceUid: string;
-  /** The reclaim policy that it gets back. Unset from feature level 12, where its own policy is left alone and decides. */
+  /** The reclaim policy that it gets back. Unset if its own policy has been left alone, and decides. */
   readonly policy?: string;
-  /** How long leaders of release 0.11.0 have kept it. */
+  /** How long it has been retained, by leaders' monotonic clocks. */
   readonly hours: number;
   /** When its claim was deleted. Release 0.10.0 recorded neither this nor the next field. */
   readonly at?: string | undefined;

@@ -20,6 +20,7 @@ import {
 } from '../../objects/records/volumes/deleted-volume.ts';
 import type { DeletedVolume, FormerClaim } from '../../objects/records/volumes/deleted-volume.ts';
 import { inSyncSet } from '../../objects/records/volumes/replicated-volume.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import { parseTime, rfc3339 } from '../../objects/values/time.ts';
 import { sum } from '../../sum.ts';
 import { supports } from '../level.ts';
@@ -49,16 +50,26 @@ export const deletedVolumeNamed = (state: State, name: string): DeletedVolume | 
 export const isBuiltIn = (volume: PersistentVolume): boolean =>
   localVolumeOf(volume) !== null || isReplicatedVolume(volume);
 
+/** Whether its nodes can keep its data without its PersistentVolume. */
+export const getsRecord = (state: State, volume: PersistentVolume): boolean =>
+  supports(state, 'deleted-volumes') && isBuiltIn(volume);
+
+/** Whether it has the policy Retain only until its day is over. */
+export const isKeptForADay = (state: State, volume: PersistentVolume): boolean =>
+  volume.status?.phase === 'Released' &&
+  volume.spec.persistentVolumeReclaimPolicy === 'Retain' &&
+  keepingOf(volume)?.policy === 'Delete' &&
+  !getsRecord(state, volume);
+
 /** What the deletion of the claim would do to the data of its volume. */
 export function fateOf(state: State, claim: PersistentVolumeClaim, volume: PersistentVolume): Fate {
   const { namespace = '', labels, annotations } = claim.metadata;
   if ((keepingOf(volume)?.policy ?? volume.spec.persistentVolumeReclaimPolicy) !== 'Delete') return { is: 'retained' };
-  if (!isBuiltIn(volume)) return { is: 'foreign' };
   if (isEphemeral(claim) || labels?.[taskLabel] !== undefined || isDisposable(state, namespace))
     return { is: 'disposable' };
-  if (!supports(state, 'deleted-volumes')) {
-    const isKept = isOfProject(claim) || annotations?.[keepVolumeAnnotation] === 'true';
-    return { is: isKept ? 'kept-for-a-day' : 'unsupported' };
+  if (!getsRecord(state, volume)) {
+    if (isOfProject(claim) || annotations?.[keepVolumeAnnotation] === 'true') return { is: 'kept-for-a-day' };
+    return { is: isBuiltIn(volume) ? 'unsupported' : 'foreign' };
   }
   if (isUnused(state, volume)) return { is: 'empty' };
   const nodes = nodesWithData(state, volume);
@@ -88,6 +99,16 @@ function nodesWithData(state: State, volume: PersistentVolume): readonly string[
   return record === null ? [] : inSyncSet(record).map(({ node }) => node);
 }
 
+/**
+ * What an event about the data belongs to. Null if the claim's namespace is not known to be there still. The event
+ * then goes into `default`, whose readers must not learn the names of others' claims.
+ */
+export function formerClaimOf(state: State, { claim }: DeletedVolume): KubeObject | null {
+  const { namespace, name, namespaceUid } = claim;
+  if (namespaceUidOf(state, namespace) !== namespaceUid) return null;
+  return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { namespace, name, uid: '' } } as KubeObject;
+}
+
 /** What the node has measured of the deleted data that it may erase. */
 export function erasableBytesOn(state: State, node: string): number {
   const reports = list<DeletedVolume>(state, deletedVolumes)
@@ -102,42 +123,53 @@ export function deletedSummaries(state: State, nowWallMs: number): DeletedSummar
     .filter(({ point }) => point === undefined)
     .toSorted((a, b) => a.serial - b.serial);
   return [
-    ...list<PersistentVolume>(state, storage.volumes).flatMap((volume) => retainedSummary(state, volume) ?? []),
+    ...list<PersistentVolume>(state, storage.volumes).flatMap(
+      (volume) => retainedSummary(state, volume, nowWallMs) ?? [],
+    ),
     ...records.map((record) => recordSummary(state, record, nowWallMs)),
   ];
 }
 
 function recordSummary(state: State, record: DeletedVolume, nowWallMs: number): DeletedSummary {
   const { at, phase, holders } = record;
-  const hoursLeft = Math.max(1, deletedVolumeLimits.hours - record.hours);
-  // The counted hours decide. The time of the deletion only makes them exact, as far as it agrees with them.
-  const latestMs = nowWallMs + hoursLeft * hourMs;
-  const statedMs = (parseTime(at) ?? 0) + deletedVolumeLimits.hours * hourMs;
   const sizes = holders.flatMap(({ report }) => (report === null || report === 'missing' ? [] : report.bytes));
   const loss = phase === 'erasing' ? 'Erasing' : 'Missing';
   return {
     ...identityOf(state, record.volume, record.claim),
     at,
-    hoursLeft,
-    until: rfc3339(Math.min(latestMs, Math.max(latestMs - hourMs, statedMs))),
+    ...expiryOf(record, deletedVolumeLimits.hours, nowWallMs),
     state: isRecoverable(record) ? 'Kept' : loss,
     nodes: holders.map(({ node }) => node),
     bytes: sizes.length === 0 ? null : Math.max(...sizes),
   };
 }
 
+/** The counted hours decide. The time of the deletion only makes them exact, as far as it agrees with them. */
+function expiryOf(
+  { at, hours }: Pick<DeletedVolume, 'at' | 'hours'>,
+  hoursMax: number,
+  nowWallMs: number,
+): Required<Pick<DeletedSummary, 'hoursLeft' | 'until'>> {
+  const hoursLeft = Math.max(1, hoursMax - hours);
+  const latestMs = nowWallMs + hoursLeft * hourMs;
+  const statedMs = (parseTime(at) ?? 0) + hoursMax * hourMs;
+  return { hoursLeft, until: rfc3339(Math.min(latestMs, Math.max(latestMs - hourMs, statedMs))) };
+}
+
 /** Null unless the volume remembers a claim that has gone. It is retained then, or about to get its record. */
-function retainedSummary(state: State, volume: PersistentVolume): DeletedSummary | null {
+function retainedSummary(state: State, volume: PersistentVolume, nowWallMs: number): DeletedSummary | null {
   const keeping = keepingOf(volume);
   const { namespace = '', name = '', uid } = volume.spec.claimRef ?? {};
   const isErased = volume.status?.phase === 'Released' && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
   if (keeping === null || keeping.isDisposable || isErased) return null;
   if (get(state, claimKey(namespace, name))?.metadata.uid === uid) return null;
+  const at = keeping.at ?? volume.status?.lastPhaseTransitionTime ?? '';
+  const { hoursLeft, until } = expiryOf({ at, hours: keeping.hours }, deletedVolumeLimits.hoursRetained, nowWallMs);
   return {
     ...identityOf(state, volume, { ...keeping.metadata, namespace, name, namespaceUid: keeping.namespaceUid }),
-    at: keeping.at ?? volume.status?.lastPhaseTransitionTime ?? '',
-    hoursLeft: Math.max(1, deletedVolumeLimits.hoursBeforeUpgrade - keeping.hours),
-    state: 'Retained',
+    at,
+    hoursLeft,
+    ...(isKeptForADay(state, volume) ? { state: 'Kept', until } : { state: 'Retained' }),
     nodes: nodesWithData(state, volume),
     bytes: null,
   };

@@ -14,7 +14,7 @@ export function fateText(fate: Fate, atMs: number): string {
     case 'kept':
       return `its data is kept until ${after(deletedVolumeLimits.hours)}, or until its node needs the room`;
     case 'kept-for-a-day':
-      return `its data is kept until ${after(deletedVolumeLimits.hoursBeforeUpgrade)}`;
+      return `its data is kept until ${after(deletedVolumeLimits.hoursRetained)}`;
     case 'retained':
       return 'its data is kept, because its reclaim policy is Retain';
     case 'no-room':

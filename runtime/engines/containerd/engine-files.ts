@@ -1,10 +1,11 @@
 // The peer's files as containerd sees them, and the files of its images. The peer is root on containerd's host.
 
-import { mkdir, rmdir } from 'node:fs/promises';
+import { mkdir, realpath, rmdir } from 'node:fs/promises';
 import { messageOf } from '../../../cluster/error-message.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import { runProgram } from '../../host/run-program.ts';
-import { run, unmountWithin } from '../../storage/volumes/mounts.ts';
+import { ignoring } from '../../storage/volumes/file-tree.ts';
+import { isWithin, run, unmountWithin } from '../../storage/volumes/mounts.ts';
 import type { EngineFiles } from '../../storage/volumes/node-storage.ts';
 import type { CriClient } from './client.ts';
 import { ctrFlags, findImage } from './images.ts';
@@ -14,7 +15,7 @@ export function engineFiles(cri: CriClient, localName: (image: string) => string
   return {
     sees: async () => true,
     erase: (path) => Promise.reject(new Error(`can't delete ${path}: permission denied`)),
-    unpack: (image, path) => unpack(cri, localName(image), path),
+    unpack: (image, path, folder = '/') => unpack(cri, localName(image), path, folder),
   };
 }
 
@@ -22,7 +23,7 @@ export function engineFiles(cri: CriClient, localName: (image: string) => string
  * Mounts the image beside `path` and copies it, because CRI has image volumes only from containerd 2.1 on. If the peer
  * dies meanwhile, the next attempt or the removal of the pod's volumes unmounts it, and its snapshot expires in a day.
  */
-async function unpack(cri: CriClient, name: string, path: string): Promise<void> {
+async function unpack(cri: CriClient, name: string, path: string, folder: string): Promise<void> {
   const image = await findImage(cri, name);
   if (image === null) throw new Error(`No such image: ${name}`);
   const root = `${path}~`;
@@ -41,7 +42,9 @@ async function unpack(cri: CriClient, name: string, path: string): Promise<void>
   try {
     await run('ctr', [...ctrArgs, 'mount', ...snapshotter, image.id, root], volumeLimits.unpackTimeoutMs, '/');
     // Links are copied, never followed. A copy that outlives the peer keeps its directory, and can't reach a new one.
-    await run('cp', ['-a', `${root}/.`, '.'], volumeLimits.unpackTimeoutMs, path);
+    const source = await ignoring(['ENOENT', 'ENOTDIR', 'ELOOP'], realpath(`${root}${folder}/`));
+    if (source !== null && isWithin(source, await realpath(root)))
+      await run('cp', ['-a', `${source}/.`, '.'], volumeLimits.unpackTimeoutMs, path);
   } catch (error) {
     throw new Error(`can't unpack ${name}: ${messageOf(error)}`, { cause: error });
   } finally {

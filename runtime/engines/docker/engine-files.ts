@@ -64,14 +64,14 @@ export function engineFiles(
       await withMount(dirname(path), (container) => container.putArchive(bytes, { path: target }));
       await unlink(path);
     },
-    async unpack(image, path) {
+    async unpack(image, path, folder = '/') {
       const source = await docker.createContainer({
         Image: localName(image),
         Labels,
         Cmd: ['none'],
         HostConfig: { NetworkMode: 'none' },
       });
-      await withMount(path, (container) => copyRoot(source, container)).finally(() =>
+      await withMount(path, (container) => copyFolder(source, folder, container)).finally(() =>
         source.remove({ force: true, v: true }),
       );
     },
@@ -79,8 +79,8 @@ export function engineFiles(
 }
 
 /** The engine extracts the archive inside a container, so an image's links can't lead to the host's files. */
-async function copyRoot(from: Dockerode.Container, to: Dockerode.Container): Promise<void> {
-  const archive = (await from.export()) as Readable,
+async function copyFolder(from: Dockerode.Container, folder: string, to: Dockerode.Container): Promise<void> {
+  const archive = (await (folder === '/' ? from.export() : from.getArchive({ path: `${folder}/.` }))) as Readable,
     ended = new AbortController();
   const abortSignal = AbortSignal.any([ended.signal, AbortSignal.timeout(volumeLimits.unpackTimeoutMs)]);
   try {

@@ -1,13 +1,13 @@
 // The directories of the built-in provisioner's volumes.
 
-import { lstat, mkdir, open, rename, stat } from 'node:fs/promises';
+import { mkdir, open, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
 import type { SpaceUnit } from '../../../cluster/ports/disk-space.ts';
 import type { LocalSource, VolumeResult } from '../../../cluster/ports/volumes.ts';
 import { diskUsage } from '../../host/disk-usage.ts';
 import { requireDisk } from './disks.ts';
-import { ignoring, resolveExisting } from './file-tree.ts';
+import { exists, ignoring, resolveExisting } from './file-tree.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { createOpenDirectory } from './ownership.ts';
 import { whileBusy } from './progress.ts';
@@ -22,6 +22,7 @@ export async function openLocalVolume(
 ): Promise<string> {
   const path = await locate(storage, handle);
   await requireDisk(storage, await resolveExisting(path));
+  await unmark(path);
   if (!mustExist) {
     const creation = creating.get(path) ?? createDurably(path).finally(() => creating.delete(path));
     creating.set(path, creation);
@@ -40,6 +41,7 @@ export async function deleteLocalVolume(storage: NodeStorage, handle: string): P
   // Otherwise the volume would count as deleted, and its data would stay on the absent disk.
   await requireDisk(storage, dirname(path));
   await requireNoMount(path);
+  await unmark(path);
   // Deleted data may be asked for again, so a half-erased directory must not pass for it.
   await removeTree(storage, trashOf(path));
   if ((await ignoring(['ENOENT'], rename(path, trashOf(path)))) === null) return;
@@ -49,23 +51,43 @@ export async function deleteLocalVolume(storage: NodeStorage, handle: string): P
 
 export async function findDeletedVolume(storage: NodeStorage, handle: string): Promise<VolumeResult> {
   const path = await locate(storage, handle);
-  await requireDisk(storage, dirname(path));
-  if ((await ignoring(['ENOENT'], lstat(path))) !== null) return {};
-  await removeTree(storage, trashOf(path));
-  return { isMissing: true };
+  if (await isMissing(storage, path)) return { isMissing: true };
+  await unmark(path);
+  return {};
 }
 
-export async function measureDeletedVolume(storage: NodeStorage, handle: string): Promise<VolumeResult> {
-  if ((await findDeletedVolume(storage, handle)).isMissing) return { isMissing: true };
+async function isMissing(storage: NodeStorage, path: string): Promise<boolean> {
+  await requireDisk(storage, dirname(path));
+  if (await exists(path)) return false;
+  await unmark(path);
+  await removeTree(storage, trashOf(path));
+  return true;
+}
+
+export async function measureDeletedVolume(
+  storage: NodeStorage,
+  handle: string,
+  marks: boolean,
+): Promise<VolumeResult> {
   const path = await locate(storage, handle);
+  if (await isMissing(storage, path)) return { isMissing: true };
+  // Losing the mark is safe, so it needs no flush.
+  if (marks) await ignoring(['ENOSPC', 'EDQUOT'], writeFile(markOf(path), ''));
   const usage = (unit: SpaceUnit): Promise<number | null> => diskUsage(path, unit, volumeLimits.measureTimeoutMs);
   const [bytes, inodes] = await whileBusy(Promise.all([usage('bytes'), usage('inodes')]));
   // The next try finds much of the tree in the cache.
   if (bytes === null || inodes === null) throw new Error(`can't measure ${path} in time`);
-  return { amounts: { bytes, inodes } };
+  return { amounts: { bytes, inodes }, ...((await exists(markOf(path))) && { isMarked: true }) };
 }
 
 const trashOf = (path: string): string => `${path}~erased`;
+const markOf = (path: string): string => `${path}~deleted`;
+
+async function unmark(path: string): Promise<void> {
+  if (!(await exists(markOf(path)))) return;
+  await ignoring(['ENOENT'], unlink(markOf(path)));
+  await syncDirectory(dirname(path));
+}
 
 /** `volumes` may be a link to another disk. */
 async function locate(storage: NodeStorage, handle: string): Promise<string> {

@@ -23,8 +23,8 @@ export interface EngineFiles {
   sees(path: string): Promise<boolean>;
   /** Deletes a directory with the engine's privileges. */
   erase(path: string): Promise<void>;
-  /** Copies the files of an image that the engine has into an empty directory. */
-  unpack?(image: string, path: string): Promise<void>;
+  /** Copies the files of an image that the engine has into an empty directory: all, or those in one `folder`. */
+  unpack?(image: string, path: string, folder?: string): Promise<void>;
   /** Removes what these operations leave behind if the peer dies during one. */
   removeScratch?(): Promise<void>;
 }

@@ -41,7 +41,7 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
     case 'measure-local':
       return measureLocal(storage, call.handle);
     case 'measure-deleted':
-      return measureDeletedVolume(storage, call.handle);
+      return measureDeletedVolume(storage, call.handle, call.marks === true);
     case 'find-deleted':
       return findDeletedVolume(storage, call.handle);
     case 'list':

@@ -8,6 +8,7 @@ import { pathSegments } from '../../../cluster/objects/volumes.ts';
 import type { SubPathCall } from '../../../cluster/ports/volumes.ts';
 import { ignoring, resolveExisting, withPinned } from './file-tree.ts';
 import type { Pinned } from './file-tree.ts';
+import { fillFromImage } from './image-files.ts';
 import { isWithin, mount, unmountWithin } from './mounts.ts';
 import type { NodeStorage } from './node-storage.ts';
 
@@ -26,8 +27,10 @@ export async function prepareSubPath(storage: NodeStorage, call: SubPathCall): P
   const segments = pathSegments(relative(volume, resolved));
   return withPinned(volume, (root) =>
     descend(root, segments, root.stats.mode & 0o7777, async ({ path, stats }) => {
-      if (call.forImageVolume !== undefined)
+      if (call.forImageVolume !== undefined) {
         await ignoring(['EPERM', 'EACCES'], openIfUnused({ path, stats }, root, call.forImageVolume.owner));
+        await fillFromImage(storage, call.forImageVolume, { path, stats }, `${pin}.image`);
+      }
       if (await storage.canMount()) {
         await (stats.isDirectory() ? mkdir(pin) : writeFile(pin, ''));
         await mount('--no-canonicalize', '--bind', path, pin);

@@ -30,7 +30,7 @@ const storage: NodeStorage = {
       : {
           erase: (path) => ask('erase', path),
           ...(setup.engine === 'unpacks' && {
-            unpack: (image: string, path: string) => ask<void>('unpack', image, path),
+            unpack: (image: string, path: string, folder = '/') => ask<void>('unpack', image, path, folder),
           }),
         },
   canMount: () => ask('canMount'),

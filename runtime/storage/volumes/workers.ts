@@ -74,8 +74,8 @@ function startWorker(storage: NodeStorage, retire: () => void): Worker {
 async function serve(
   storage: NodeStorage,
   service: Service,
-  [first = '', second = '']: readonly string[],
+  [first = '', second = '', third]: readonly string[],
 ): Promise<unknown> {
   if (service === 'erase') return storage.engine?.erase(first);
-  return service === 'unpack' ? storage.engine?.unpack?.(first, second) : storage[service](first);
+  return service === 'unpack' ? storage.engine?.unpack?.(first, second, third) : storage[service](first);
 }

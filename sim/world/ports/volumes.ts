@@ -63,6 +63,8 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
   const files = new Map<string, string | null>();
   const projected = new Map<string, ReadonlyMap<string, ProjectedFile>>();
   const pods = new Set<string>();
+  /** The handles of deleted data that may be erased. */
+  const marked = new Set<string>();
   let runs = 0,
     hangs = 0;
   const blocked: { readonly pod: string; finish(): void }[] = [];
@@ -86,6 +88,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
   function setUp({ pod, name, source, fsGroup }: SetUpCall): VolumeReply {
     if (source.kind === 'local') {
       const path = `/volumes/${source.handle}`;
+      marked.delete(source.handle);
       if (source.mustExist !== true || files.has(path)) return ensure(path);
       return { ok: false, message: `the volume's data is missing: there is no directory ${path}` };
     }
@@ -108,6 +111,16 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       for (const [path, { data }] of bytes) files.set(`${root}/${path}`, data.toString());
     }
     return ensure(root);
+  }
+
+  function lookAtDeleted(call: Extract<VolumeCall, { call: 'find-deleted' | 'measure-deleted' }>): VolumeReply {
+    const path = `/volumes/${call.handle}`;
+    const inodes = within(path).length;
+    if (call.call === 'find-deleted' || inodes === 0) marked.delete(call.handle);
+    if (inodes === 0) return { ok: true, isMissing: true };
+    if (call.call === 'find-deleted') return { ok: true };
+    if (call.marks === true) marked.add(call.handle);
+    return { ok: true, amounts: { bytes: bytesIn(path), inodes }, ...(marked.has(call.handle) && { isMarked: true }) };
   }
 
   function perform(call: VolumeCall): VolumeReply {
@@ -138,12 +151,8 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
         return { ok: true, bytes: { [call.handle]: bytesIn(path) } };
       }
       case 'find-deleted':
-      case 'measure-deleted': {
-        const path = `/volumes/${call.handle}`;
-        if (within(path).length === 0) return { ok: true, isMissing: true };
-        if (call.call === 'find-deleted') return { ok: true };
-        return { ok: true, amounts: { bytes: bytesIn(path), inodes: within(path).length } };
-      }
+      case 'measure-deleted':
+        return lookAtDeleted(call);
       case 'mount-point':
       case 'release-sub-paths':
         return { ok: true };
@@ -153,6 +162,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       case 'list':
         return { ok: true, pods: [...pods].sort() };
       case 'delete-local':
+        marked.delete(call.handle);
         return remove(`/volumes/${call.handle}`);
       default:
         return unreachable(call);

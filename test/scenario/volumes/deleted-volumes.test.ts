@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get, list } from '../../../cluster/state/query.ts';
+import { deletedVolumeNamed } from '../../../cluster/state/volumes/deleted-volumes.ts';
 import { assertEnded, terminalOf } from '../typed-commands.ts';
 import { accepted, isReady } from '../world.ts';
 import { claims, claimSpec, cluster, database, sets, workload } from './replicated.ts';
@@ -207,6 +208,45 @@ test('a filling disk erases no more than it needs, in order, and without a quoru
   assert.equal(scene.call(1, 'GET', '/shoal/v1/kept-volumes/c').object.fates, {
     live: { is: 'no-room', nodes: ['peer-1'] },
   });
+});
+
+test('a peer that restarts without a quorum erases deleted data, but none that has been asked for since', () => {
+  const scene = withSmallDisks(cluster());
+  const [asked, old] = ['a/asked', 'a/old'].map((claim) => localClaim(scene, claim, 1, 4));
+  for (const each of [asked, old]) each.remove();
+  scene.awaitDeleted(2);
+  scene.pass(10_000);
+  const claim = { metadata: { name: 'asked' }, spec: { ...claimSpec('local'), volumeName: asked.volume } };
+  accepted(scene.call(1, 'POST', `${namespaces}/a/persistentvolumeclaims`, claim), 201);
+  scene.until('the claim', () => asked.claim().status.phase === 'Bound', 10_000);
+  scene.strike({ kind: 'power', peers: [2, 3], forMs: 120_000 });
+  scene.strike({ kind: 'power', peers: [1], forMs: 1_000 });
+  scene.pass(30_000);
+  const stored = scene.world.machine(1).life.peer.state();
+  assert.is(deletedVolumeNamed(stored, asked.volume)?.phase, 'kept', 'the stored state lags');
+  const { files } = scene.world.machine(1).storage;
+  for (let quarter = 0; quarter < 30; quarter++) files.set(`/host/${quarter}`, quarterGibibyte);
+  scene.pass(10_000);
+  assert.equal([asked.hasData(), old.hasData()], [true, false]);
+  scene.pass(120_000);
+  assert.equal([asked.hasData(), scene.deleted()], [true, []]);
+});
+
+test("an event names erased data's claim only within that claim's namespace", () => {
+  const scene = withSmallDisks(cluster({ peers: 1 }));
+  localClaim(scene, 'present/orders', 1, 2).remove();
+  const { volume } = localClaim(scene, 'gone/patients', 1, 2);
+  accepted(scene.call(1, 'DELETE', `${namespaces}/gone`), 200);
+  scene.until('no namespace', () => get(scene.state(), 'core/namespaces//gone') === null, 60_000);
+  scene.awaitDeleted(2);
+  const { files } = scene.world.machine(1).storage;
+  for (let quarter = 0; quarter < 33; quarter++) files.set(`/host/${quarter}`, quarterGibibyte);
+  scene.pass(10_000);
+  const erasuresIn = (namespace) =>
+    list(scene.state(), 'core/events', namespace).filter(({ reason }) => reason === 'DeletedDataErased');
+  assert.is(erasuresIn('present')[0].involvedObject.name, 'orders');
+  assert.match(JSON.stringify(erasuresIn('default')), volume);
+  assert.not.match(JSON.stringify(erasuresIn('default')), /gone|patients|present|orders/);
 });
 
 test('a file system that shows freed room late loses no more than one that shows it at once', () => {

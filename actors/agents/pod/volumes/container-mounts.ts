@@ -97,7 +97,9 @@ export function planMounts(
         ...id,
         volumePath: volume.path,
         subPath,
-        ...(standIns.includes(volumeMount) && { forImageVolume: { owner: spec.security?.user } }),
+        ...(standIns.includes(volumeMount) && {
+          forImageVolume: { image: spec.image, path: mount.target, owner: spec.security?.user },
+        }),
       } as const;
       subPaths.push({ volume: name, mount, call });
     }

@@ -79,6 +79,12 @@ export const localHolder = (node: string): Holder => ({ node, isCurrent: true, r
 export const holderOn = ({ holders }: DeletedVolume, node: string): Holder | undefined =>
   holders.find((holder) => holder.node === node);
 
+/** For an event. It names neither the claim nor its namespace. */
+export const dataText = ({ metadata, at, point }: DeletedVolume): string =>
+  point === undefined
+    ? `the data of volume ${metadata.name} (deleted at ${at})`
+    : `a copy in the restore point ${point.name}`;
+
 /** Whether it may be neither expired nor erased for its room. */
 export const isHeld = ({ phase, point }: DeletedVolume): boolean =>
   phase === 'wanted' || (phase === 'kept' && point?.isHeld === true);

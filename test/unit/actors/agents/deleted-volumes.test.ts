@@ -1,22 +1,41 @@
-// Tests when a node waits for the room of the deleted data that it has erased.
+// When a node begins to erase deleted data.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isRoomComing, nextReading } from '../../../../actors/agents/deleted-volumes/shortage.ts';
+import { nextReading, noAmounts, outrunUnit, shortUnit } from '../../../../actors/agents/deleted-volumes/shortage.ts';
+import { deletedVolumeLimits } from '../../../../cluster/limits/deleted-volumes.ts';
 
 const gibibyte = 2 ** 30;
 
-test('a disk that is nearly out of inodes does not wait for erased bytes', () => {
-  const erasure = { atMs: 0, bytes: 2 ** 20, freeBefore: 50 * gibibyte };
-  function waits(free, capacity) {
-    const room = {
-      free: { bytes: erasure.freeBefore - gibibyte, inodes: free },
-      capacity: { bytes: 100 * gibibyte, inodes: capacity },
-      threshold: { bytes: 10 * gibibyte, inodes: capacity / 20 },
-    };
-    return isRoomComing(erasure, nextReading(null, room, 1_000));
+/** A writer takes all but 3 GiB of what is free or deleted. Returns the free GiB when the erasure began, and the least. */
+function race(deleted, bytesPerMs) {
+  const stepMs = 100;
+  const erasedPerStep = (deleted.bytes / deleted.inodes) * deletedVolumeLimits.filesErasedPerMs * stepMs;
+  let free = 100 * gibibyte;
+  let left = deleted.bytes;
+  let least = free;
+  let began = null;
+  let reading = null;
+  for (let atMs = 0; free + left > 3 * gibibyte; atMs += stepMs) {
+    const erased = began === null ? 0 : Math.min(left, erasedPerStep);
+    left -= erased;
+    free += erased - bytesPerMs * stepMs;
+    least = Math.min(least, free);
+    const [room, capacity, threshold] = [free, 200 * gibibyte, gibibyte].map((bytes) => ({ bytes, inodes: 0 }));
+    reading = nextReading(reading, { free: room, capacity, threshold }, atMs);
+    if (shortUnit(reading.room, noAmounts, reading.fallPerMs) ?? outrunUnit(reading, () => [deleted])) began ??= free;
   }
-  assert.equal([waits(500_000, 1e6), waits(40_000, 1e6), waits(0, 0)], [true, false, true]);
+  return { began: Math.round(began / gibibyte), least: Math.round(least / gibibyte) };
+}
+
+test('a writer does not outrun the erasure of many small files', () => {
+  const smallFiles = { bytes: 8 * gibibyte, inodes: 1_000_000 };
+  assert.equal(race(smallFiles, 250_000), { began: 41, least: 3 });
+});
+
+test('large files, or a slow writer, leave the data until the disk is short', () => {
+  assert.equal(race({ bytes: 8 * gibibyte, inodes: 100 }, 250_000), { began: 2, least: 2 });
+  assert.equal(race({ bytes: 8 * gibibyte, inodes: 1_000_000 }, 20_000), { began: 2, least: 2 });
 });
 
 test.run();

@@ -17,6 +17,7 @@ import {
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import {
+  dataText,
   deletedVolumeKey,
   deletedVolumes,
   firstToErase,
@@ -26,10 +27,13 @@ import {
 import type { DeletedVolume, Holder } from '../../../../../cluster/objects/records/volumes/deleted-volume.ts';
 import { volumeRecords } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { withRetiredCopies } from '../../../../../cluster/objects/records/volumes/volume-doubt.ts';
-import { namespaceNamed } from '../../../../../cluster/state/projects/previews.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
-import { deletedVolumeNamed } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
+import {
+  deletedVolumeNamed,
+  formerClaimOf,
+  isKeptForADay,
+} from '../../../../../cluster/state/volumes/deleted-volumes.ts';
 import { recordOf } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import { createStepTimers } from '../../../../../cluster/stopwatches.ts';
 import { nothing } from '../../controller.ts';
@@ -39,17 +43,19 @@ import { keysOfAll, warningOf, writeOne } from '../../steps.ts';
 import { boundVolume, withProtection } from '../binding.ts';
 import { affectedPointCopies, pointCopyChange } from './point-copies.ts';
 import { asksFor } from './release.ts';
+import { advanceRetained, retainedKeys } from './retained.ts';
 
-const hourMs = 3_600_000;
 /** The key under which the records are counted. */
 const countKey = 'deleted-volumes/count';
 
 /** Hours are counted by the monotonic clock, so a wall clock that is wrong or jumps erases nothing. */
 export function createDeletedVolumeController({ nowMs }: { nowMs(): number }): ControllerDefinition {
   const timers = createStepTimers(nowMs);
+  const { hourMs } = deletedVolumeLimits;
 
   function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
     if (key === countKey) return dropSurplus(state);
+    if (splitKey(key as ObjectKey).resource === storage.volumes) return reconcileRetained(state, key);
     const record = get<DeletedVolume>(state, key as ObjectKey);
     if (record === null) {
       timers.forget(key);
@@ -65,12 +71,24 @@ export function createDeletedVolumeController({ nowMs }: { nowMs(): number }): C
     return leftMs > 0 ? { steps: [], requeueAfterMs: leftMs } : change(record, { hours: record.hours + 1 });
   }
 
+  function reconcileRetained(state: State, key: string): Reconciliation {
+    const volume = get<PersistentVolume>(state, key as ObjectKey);
+    if (volume !== null && isKeptForADay(state, volume))
+      return advanceRetained(state, volume, (hours) => timers.elapsedMs(key, hours));
+    timers.forget(key);
+    return nothing;
+  }
+
   return {
     name: 'deleted-volumes',
     component: 'persistentvolume-controller',
-    keysOf: (state, each) => [...affectedRecords(state, each), ...affectedPointCopies(state, each)],
-    allKeys: (state) => [...keysOfAll(state, deletedVolumes), countKey],
-    startsIdle: (state) => state.objects.count(deletedVolumes) === 0,
+    keysOf: (state, each) => [
+      ...affectedRecords(state, each),
+      ...affectedPointCopies(state, each),
+      ...affectedRetained(state, each),
+    ],
+    allKeys: (state) => [...keysOfAll(state, deletedVolumes), ...retainedKeys(state), countKey],
+    startsIdle: (state) => state.objects.count(deletedVolumes) === 0 && retainedKeys(state).length === 0,
     reconcile,
     forget: timers.forget,
   };
@@ -87,6 +105,13 @@ function affectedRecords(state: State, { type, key, object, previous }: Change):
   if (resource === storage.volumes || resource === volumeRecords) return named(name);
   if (resource === storage.claims) return named((object as PersistentVolumeClaim).spec.volumeName);
   return resource === resources.nodes && type === 'DELETED' ? keysOfAll(state, deletedVolumes) : [];
+}
+
+function affectedRetained(state: State, { key, object, previous }: Change): readonly string[] {
+  if (splitKey(key).resource !== storage.volumes) return [];
+  const wasKept = previous !== null && isKeptForADay(state, previous as PersistentVolume);
+  if (wasKept) return [key];
+  return isKeptForADay(state, object as PersistentVolume) ? retainedKeys(state, object as PersistentVolume) : [];
 }
 
 const change = (record: DeletedVolume, fields: Partial<DeletedVolume>): Reconciliation =>
@@ -172,9 +197,7 @@ function dropSurplus(state: State): Reconciliation {
   const crowded = byNamespace.find(({ length }) => length > deletedVolumeLimits.perNamespaceMax);
   const surplus = firstToErase(crowded ?? (all.length > deletedVolumeLimits.perClusterMax ? all : []), () => 1);
   if (surplus === undefined) return nothing;
-  const { namespace, name } = surplus.claim;
-  const subject = namespaceNamed(state, namespace) ?? namespaceNamed(state, 'default');
-  const message = `Too many deleted volumes are kept, so the data of claim ${namespace}/${name}, which was deleted at ${surplus.at}, is erased.`;
-  const notes = subject === null ? [] : [warningOf(subject, 'DeletedDataErased', message)];
-  return writeOne(updateOp(deletedVolumes, surplus, { ...surplus, phase: 'erasing' }), ...notes);
+  const message = `Too many deleted volumes are kept, so ${dataText(surplus)} is erased.`;
+  const note = warningOf(formerClaimOf(state, surplus) ?? surplus.volume, 'DeletedDataErased', message);
+  return writeOne(updateOp(deletedVolumes, surplus, { ...surplus, phase: 'erasing' }), note);
 }

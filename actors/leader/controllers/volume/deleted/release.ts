@@ -27,6 +27,7 @@ import type { State } from '../../../../../cluster/state/state.ts';
 import {
   deletedVolumeNamed,
   fateOf,
+  getsRecord,
   isBuiltIn,
   isUnused,
 } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
@@ -44,7 +45,7 @@ export function rememberClaimOp(state: State, claim: PersistentVolumeClaim): Op 
   const hasRecords = supports(state, 'deleted-volumes');
   const isWorthKeeping =
     ['kept', 'kept-for-a-day', 'no-room'].includes(fate) || (fate === 'retained' && isOfProject(claim));
-  if (!isWorthKeeping && !(fate === 'disposable' && hasRecords)) return null;
+  if (!isWorthKeeping && !(fate === 'disposable' && getsRecord(state, volume))) return null;
   const statedMs = parseTime(annotations?.[keptAtAnnotation]);
   const remembering = withKeeping(volume, {
     namespaceUid: namespaceUidOf(state, namespace) ?? '',
@@ -70,11 +71,18 @@ export function keepingOps(state: State, volume: PersistentVolume, context: Reco
     return keeping !== null && isInUse ? write(withKeeping(volume, null)) : [];
   }
   if (isDueForRecord(state, volume, keeping)) return recordOps(state, volume, keeping, context);
-  if (keeping === null || volume.spec.persistentVolumeReclaimPolicy !== 'Retain' || isDeleting(volume)) return [];
+  if (keeping === null || isDeleting(volume)) return [];
+  if (isDueForDriver(volume))
+    return write(withAt(withKeeping(volume, { ...keeping, policy: 'Delete' }), policyPath, 'Retain'));
+  if (volume.spec.persistentVolumeReclaimPolicy !== 'Retain') return [];
   if (claim === null || !asksFor(state, claim, volume, keeping.namespaceUid)) return [];
   const asBefore = withAt(withKeeping(volume, null), policyPath, keeping.policy ?? 'Retain');
   return write(withAt(asBefore, 'spec.claimRef.uid', claim.metadata.uid));
 }
+
+/** A driver deletes such a volume as soon as it is released. Until now, its policy was left to its owner. */
+const isDueForDriver = (volume: PersistentVolume): boolean =>
+  volume.spec.persistentVolumeReclaimPolicy === 'Delete' && !isBuiltIn(volume) && volume.status?.phase === 'Bound';
 
 /** Whether a claim that has the name of the volume's former one wants it back, and may have it. */
 export const asksFor = (
@@ -88,7 +96,7 @@ export const asksFor = (
   namespaceUidOf(state, claim.metadata.namespace ?? '') === namespaceUid;
 
 function isDueForRecord(state: State, volume: PersistentVolume, keeping: Keeping | null): boolean {
-  if (!supports(state, 'deleted-volumes') || !isBuiltIn(volume)) return false;
+  if (!getsRecord(state, volume)) return false;
   // It was retained only because the feature level was below 12.
   if (volume.spec.persistentVolumeReclaimPolicy !== 'Delete')
     return keeping?.policy === 'Delete' && !isDeleting(volume);

@@ -92,6 +92,61 @@ test("one volume too many replaces a namespace's expendable one, and then its ol
     [names[0], names[5]],
   );
   assert.match(cluster.events('DeletedDataErased')[0], 'Too many deleted volumes are kept');
+  assert.not.match(cluster.events('DeletedDataErased').join(), 'default/data');
+});
+
+const asksToBeKept = { 'shoal.dev/keep-volume': 'true' };
+const policyOf = (cluster, name) => cluster.get('pv', name)?.spec.persistentVolumeReclaimPolicy;
+
+function foreignClaim(cluster, volumeName, labels) {
+  const metadata = { name: volumeName, annotations: { 'pv.kubernetes.io/provisioned-by': 'csi.example.com' } };
+  const csi = { driver: 'csi.example.com', volumeHandle: volumeName };
+  const shared = { accessModes: ['ReadWriteOnce'], storageClassName: 'cloud' };
+  const spec = { ...shared, csi, capacity: { storage: '10Gi' }, persistentVolumeReclaimPolicy: 'Delete' };
+  cluster.create({ apiVersion: 'v1', kind: 'PersistentVolume', metadata, spec });
+  const wanting = claim('data', { ...shared, volumeName });
+  cluster.create({ ...wanting, metadata: { name: 'data', labels } });
+  return () => cluster.create(wanting);
+}
+
+test("a project's CSI volume is retained for a day, and can come back", () => {
+  const cluster = createCluster(1);
+  const ofProject = { 'app.kubernetes.io/managed-by': 'shoal-deploy' };
+  const claimAgain = foreignClaim(cluster, 'disk', ofProject);
+  cluster.remove('pvc', 'data');
+  assert.is(policyOf(cluster, 'disk'), 'Retain');
+  claimAgain();
+  assert.equal([cluster.get('pvc', 'data').status.phase, policyOf(cluster, 'disk')], ['Bound', 'Delete']);
+  cluster.patch('pvc', 'data', { metadata: { labels: ofProject } });
+  cluster.remove('pvc', 'data');
+  foreignClaim(cluster, 'of-a-chart');
+  cluster.remove('pvc', 'data');
+  assert.is(policyOf(cluster, 'of-a-chart'), 'Delete');
+
+  // The owner rescues this one while its claim is going.
+  foreignClaim(cluster, 'rescued', ofProject);
+  cluster.patch('pvc', 'data', { metadata: { finalizers: ['kubernetes.io/pvc-protection', 'example.com/hold'] } });
+  cluster.remove('pvc', 'data');
+  cluster.patch('pv', 'rescued', { spec: { persistentVolumeReclaimPolicy: 'Retain' } });
+  cluster.patch('pvc', 'data', { metadata: { finalizers: [] } });
+  cluster.world.run(23.9 * hourMs);
+  assert.is(policyOf(cluster, 'disk'), 'Retain');
+  cluster.world.run(0.2 * hourMs);
+  assert.equal([policyOf(cluster, 'disk'), policyOf(cluster, 'rescued')], ['Delete', 'Retain']);
+});
+
+test('below feature level 12, kept volumes are bounded and expire', () => {
+  const cluster = createAnyCluster(1, stateOf({ ...contentsOf(createState()), level: 11 }));
+  const names = Array.from({ length: deletedVolumeLimits.perNamespaceMax + 1 }, () => {
+    cluster.world.run(1_000);
+    return deleteClaim(cluster, asksToBeKept);
+  });
+  const doomed = () => names.filter((name) => awaitsDataDeletion(cluster.get('pv', name)));
+  assert.equal(doomed(), [names[0]]);
+  const kept = JSON.stringify({ ...keepingOf(cluster.get('pv', names[7])), hours: 23 });
+  cluster.patch('pv', names[7], { metadata: { annotations: { 'shoal.dev/kept': kept } } });
+  cluster.world.run(1.1 * hourMs);
+  assert.equal(doomed(), [names[0], names[7]]);
 });
 
 test('room is taken from expendable data first, and then from the oldest of the namespace that holds most', () => {
