@@ -127,7 +127,7 @@ export function createCluster(week, hostOf) {
     for (const object of ingressManifest({ image: 'traefik:1', isDefault: true, extraArgs: [], acme }))
       await client.apply(object);
     const destination = { key: 'a2V5', repository, directory: null };
-    await client.request('PATCH', '/shoal/v1/backup/schedule', { destination });
+    if (week.hasRepository !== false) await client.request('PATCH', '/shoal/v1/backup/schedule', { destination });
     await sleep(6_000);
   }
 

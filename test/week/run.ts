@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { deletedVolumeLimits } from '../../cluster/limits/deleted-volumes.ts';
 import { createApplication } from './application.ts';
 import { createCluster } from './cluster.ts';
 import { createDeletionWeek } from './deletions/play.ts';
@@ -15,6 +16,7 @@ import { createTeamJudge } from './team.ts';
 import { tokenKeysObject } from '../../runtime/peer/authority.ts';
 
 const tokenKeys = tokenKeysObject();
+const { hourMs } = deletedVolumeLimits;
 
 /** Resolves with the week's `story`, its `violation` or null, and a `hash` that is the same in every run of it. */
 export async function runWeek(week, onLine = () => {}) {
@@ -23,7 +25,7 @@ export async function runWeek(week, onLine = () => {}) {
   const team = week.team && createTeamJudge(week.team, application);
   const deletions = week.diskGiB && createDeletionWeek(week);
   const { hostOf } = deletions ?? team ?? application;
-  const cluster = createCluster({ ...week, ...(team && { founding: [tokenKeys] }) }, hostOf);
+  const cluster = createCluster({ ...week, ...((team || deletions) && { founding: [tokenKeys] }) }, hostOf);
   if (!deletions) application.runOn(cluster);
   slowCopiesDown(cluster, application, week);
   const dir = mkdtempSync(join(tmpdir(), 'shoal-week-'));
@@ -42,6 +44,7 @@ export async function runWeek(week, onLine = () => {}) {
   });
   const owner = createOwner(cluster, terminal, application, { log, team, dir });
   let violation = null;
+  deletedVolumeLimits.hourMs = week.hourMs ?? hourMs;
   try {
     await cluster.loop.drive(deletions?.play(cluster, terminal, log) ?? owner.live(week), terminal.pace);
   } catch (error) {
@@ -50,6 +53,7 @@ export async function runWeek(week, onLine = () => {}) {
     else if (error instanceof Violation) violation = { check: error.check, message: error.message };
     else throw error;
   } finally {
+    deletedVolumeLimits.hourMs = hourMs;
     rmSync(dir, { recursive: true, force: true });
   }
   return { story, violation, hash: cluster.world.hash() };

@@ -15,8 +15,12 @@ const lagMs = 10_000;
 
 const total = (amounts) => amounts.reduce((sum, amount) => sum + amount, 0);
 
+const isMeantToGo = ({ isPruned, kind }) => isPruned || kind === 'ephemeral' || kind === 'preview';
+
 /** A deleted volume is `{ volume, claim, kind, atMs, isPruned, hasMadeRoom }`. */
-export function createDisks(cluster, diskGiB, log) {
+export function createDisks(cluster, { diskGiB, hourMs = 3_600_000 }, log) {
+  const lifetimeMs = 7 * 24 * hourMs;
+  const mayExpire = ({ atMs }) => cluster.loop.now() - atMs >= lifetimeMs;
   const { machines } = cluster.world;
   const deleted = [];
   const lastWriteMs = new Map();
@@ -27,6 +31,7 @@ export function createDisks(cluster, diskGiB, log) {
     total(entries(storage.files, `/volumes/${volume}`).map(([, text]) => text?.length ?? 0)) +
     total(entries(engine.files, volume).map(([, file]) => file.sizeBytes));
   const isOn = (machine, { volume }) => machine.storage.files.has(`/volumes/${volume}`) || bytesOf(machine, volume) > 0;
+  const remains = (data) => machines.some((machine) => isOn(machine, data));
   const deletedBytes = (machine) => total(deleted.map(({ volume }) => bytesOf(machine, volume)));
   const thresholdOf = ({ engine }) => roomOn(engine).threshold.bytes;
 
@@ -44,7 +49,8 @@ export function createDisks(cluster, diskGiB, log) {
 
   function judgeErasure(machine, volume) {
     const data = deleted.find((each) => each.volume === volume);
-    if (data === undefined || data.isPruned || data.kind === 'ephemeral') return;
+    if (data === undefined || isMeantToGo(data)) return;
+    if (mayExpire(data)) return log(`# ${data.claim} has expired on ${machine.name}`);
     const isFilling = cluster.loop.now() - (lastWriteMs.get(machine) ?? -Infinity) < lagMs;
     const left = machine.engine.freeBytes() - promisedBytes(machine);
     const what = `${machine.name} has erased ${data.claim}`;
@@ -102,13 +108,17 @@ export function createDisks(cluster, diskGiB, log) {
       const isShort = engine.freeBytes() + engine.erasableBytes < thresholdOf(machine);
       demand(!isShort || spareBytes(machine) < 0, 'deleted/pressure', `deleted data causes disk pressure on ${name}`);
       const uncounted = deletedBytes(machine) - engine.erasableBytes;
-      demand(Math.abs(uncounted) < mebibyte, 'deleted/uncounted', `${name} counts ${uncounted} bytes too few as free`);
+      const isChanging = deleted.some((data) => mayExpire(data) && isOn(machine, data));
+      demand(
+        isChanging || Math.abs(uncounted) < mebibyte,
+        'deleted/uncounted',
+        `${name} counts ${uncounted} bytes too few as free`,
+      );
     }
     for (const data of deleted) {
-      const isMeantToGo = data.isPruned || data.kind === 'ephemeral';
-      const remains = machines.some((machine) => isOn(machine, data));
-      demand(!isMeantToGo || !remains, 'deleted/remains', `the data of ${data.claim} is still on a disk`);
-      demand(isMeantToGo || data.hasMadeRoom || remains, 'deleted/lost', `the data of ${data.claim} was not kept`);
+      demand(!isMeantToGo(data) || !remains(data), 'deleted/remains', `the data of ${data.claim} is still on a disk`);
+      const mayBeGone = isMeantToGo(data) || data.hasMadeRoom || mayExpire(data);
+      demand(mayBeGone || remains(data), 'deleted/lost', `the data of ${data.claim} was not kept`);
     }
   }
 
@@ -126,8 +136,10 @@ export function createDisks(cluster, diskGiB, log) {
     write,
     judgeRest,
     spareBytes,
+    remains,
+    lifetimeMs,
     bytesOf: (volume) => Math.max(...machines.map((machine) => bytesOf(machine, volume))),
     /** Whether it must come back. */
-    isOwed: (data) => !data.isPruned && data.kind !== 'ephemeral' && (!data.hasMadeRoom || hasGoodCopy(data)),
+    isOwed: (data) => !isMeantToGo(data) && !mayExpire(data) && (!data.hasMadeRoom || hasGoodCopy(data)),
   };
 }

@@ -3,14 +3,19 @@
 // A step does one of these to the `claim` that it names as NAMESPACE/NAME, or nothing if that isn't possible:
 // `install` it with so many `mebibytes`, `remove` it in one of the `ways`, bring it `back`, or `prune` it. The claim
 // `shop/data` is a compose project's. A step may instead `fill` so many MiB of every disk with live data, `empty` that
-// again, or `jump` the wall clocks. Its `fault` strikes `afterMs` after it has begun.
+// again, `jump` the wall clocks, or `wait` until all deleted data has expired. An `update` of the project takes a restore
+// point, and may be `undone` with its data. A `preview` is opened with a claim, which goes in one of the `previewWays`.
+// A step's `fault` strikes `afterMs` after it has begun. In a week with `hourMs`, deleted data ages that fast.
 
 export const ways = ['uninstall', 'claim-first', 'volume-first', 'finalizer', 'owner', 'namespace'];
+const previewWays = { close: 3, uninstall: 2, expire: 1, kept: 2 };
 
 export function drawDeletionWeek(seed, { random, pick, weighted }) {
   const peers = pick([1, 1, 3]);
   const diskGiB = pick([6, 10, 16]);
+  const hourMs = pick([undefined, 500, 1_500]);
   const installed = new Set();
+  let previews = 0;
   const removed = [];
   const drawFault = () => ({
     kind: pick(['power', 'leader']),
@@ -20,7 +25,7 @@ export function drawDeletionWeek(seed, { random, pick, weighted }) {
   });
 
   function install() {
-    const claim = pick(['shop/data', 'blog/data', 'blog/uploads', 'wiki/data', 'wiki/cache']);
+    const claim = pick(['shop/data', 'shop/data', 'blog/data', 'blog/uploads', 'wiki/data', 'wiki/cache']);
     installed.add(claim);
     return {
       install: claim,
@@ -43,7 +48,17 @@ export function drawDeletionWeek(seed, { random, pick, weighted }) {
     return { back: claim };
   }
 
+  function preview() {
+    const claim = `shop-pr-${++previews}/data`;
+    const way = weighted(previewWays);
+    if (way === 'kept') removed.push(claim);
+    return { preview: claim, storage: pick(['local', 'replicated']), mebibytes: random.between(1, 4) * 256, way };
+  }
+
   const draws = {
+    preview,
+    update: () => ({ update: true, isUndone: random.chance(1, 2) }),
+    wait: () => ({ wait: true }),
     install,
     remove,
     back,
@@ -54,10 +69,13 @@ export function drawDeletionWeek(seed, { random, pick, weighted }) {
   };
   const weights = () => ({
     install: 4,
+    preview: 2,
+    ...(installed.has('shop/data') && { update: 5 }),
+    ...(removed.length > 0 && hourMs && { wait: 2 }),
     ...(installed.size > 0 && { remove: 8 }),
     ...(removed.length > 0 && { back: 3, prune: 1, fill: 4, empty: 1, jump: 1 }),
   });
   const drawStep = () => ({ ...draws[weighted(weights())](), ...(random.chance(1, 4) && { fault: drawFault() }) });
   const steps = [install(), install(), ...Array.from({ length: random.between(6, 10) }, drawStep)];
-  return { seed, peers, diskGiB, first: { version: 1 }, steps };
+  return { seed, peers, diskGiB, hourMs, hasRepository: random.chance(1, 3), first: { version: 1 }, steps };
 }

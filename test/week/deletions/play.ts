@@ -1,5 +1,5 @@
-// Plays a week of deletions. It judges that deleted data comes back whole unless its room was needed, and that no write
-// or claim fails for it.
+// Plays a week of deletions. It judges that deleted data comes back whole unless its time was up or its room was needed,
+// and that no write or claim fails for it.
 
 import { get, list } from '../../../cluster/state/query.ts';
 import { behaviourOf } from '../../../sim/world/ports/containers/behaviour.ts';
@@ -8,6 +8,7 @@ import { createRows } from '../rows.ts';
 import { demand } from '../violation.ts';
 import { createCharts } from './charts.ts';
 import { createDisks, mebibyte } from './disks.ts';
+import { createPreviews } from './previews.ts';
 
 const composed = 'shop/data';
 const waitMsMax = 240_000;
@@ -25,6 +26,8 @@ export function createDeletionWeek(week) {
   let rows;
   let shoal;
   let file;
+  let previews;
+  let versions = 1;
 
   const hostOf = (number) => ({
     behaviourOf(spec) {
@@ -47,17 +50,24 @@ export function createDeletionWeek(week) {
 
   async function awaitPod(claim, check) {
     const runs = await cluster.within(waitMsMax, () => cluster.isCalm() && mounts.has(claim));
-    demand(runs, check, `the pod of ${claim} has not started`);
+    const warnings = list(cluster.state(), 'core/events', claim.split('/')[0]).filter(({ type }) => type === 'Warning');
+    demand(runs, check, `the pod of ${claim} has not started: ${warnings.at(-1)?.message}`);
     return mounts.get(claim);
   }
 
   /** Types a command again if a fault has disturbed it. */
-  async function insist(line, isDone = () => false) {
-    const first = await shoal(line);
+  async function insist(line, isDone = () => false, grant = undefined) {
+    const first = await shoal(line, grant);
     if (first.code === 0 || !(first.isDisturbed || !cluster.isCalm())) return first;
     await calm();
-    return isDone() ? { ...first, code: 0 } : shoal(line);
+    return isDone() ? { ...first, code: 0 } : shoal(line, grant);
   }
+
+  /** Resolves with the row, or with undefined if it may not have been stored. */
+  const addRow = (mount) =>
+    new Promise((resolve) =>
+      rows.append(mount, {}, (ok) => cluster.loop.after(0, () => resolve(ok ? rows.all.at(-1) : undefined))),
+    );
 
   async function install(step) {
     const { install: claim, storage, mebibytes, kind } = step;
@@ -71,12 +81,44 @@ export function createDeletionWeek(week) {
     } else await charts.install(step);
     const mount = await awaitPod(claim, 'deleted/refused-claim');
     const volume = volumeAt(mount);
-    const isStored = await new Promise((resolve) =>
-      rows.append(mount, {}, (ok) => cluster.loop.after(0, () => resolve(ok))),
-    );
-    const row = isStored ? rows.all.at(-1) : undefined;
-    if (storage === 'local') await disks.write(mount.node, `/volumes/${volume}`, mebibytes);
+    const row = await addRow(mount);
+    // A preview's claim can't exceed its size, and has the row too.
+    if (storage === 'local') await disks.write(mount.node, `/volumes/${volume}`, mebibytes - 64);
     live.set(claim, { claim, volume, kind, row, file, bytes: disks.bytesOf(volume) });
+  }
+
+  async function update({ isUndone, fault }) {
+    const data = live.get(composed);
+    if (data === undefined) return;
+    const { db } = data.file.services;
+    file = { ...data.file, services: { db: { ...db, image: `shop/db:${++versions}` } } };
+    demand((await insist('deploy --yes')).code === 0, 'deleted/refused-point', 'the update has failed');
+    // After a fault, the repeated command may have had nothing left to do.
+    if (!isUndone || fault) return void (data.file = file);
+    const later = await addRow(await awaitPod(composed, 'deleted/refused-point'));
+    const { code } = await insist('deploy --rollback --data --yes --confirm shop');
+    demand(code === 0, 'deleted/refused-restore', 'the rollback has failed');
+    file = data.file;
+    data.volume = volumeAt(await awaitPod(composed, 'deleted/refused-restore'));
+    // A simulated restore brings back the rows, and not the bulk beside them.
+    data.bytes = disks.bytesOf(data.volume);
+    const restored = rows.contentsOf(volumeNamed(data.volume)).rows;
+    const isRight = (data.row === undefined || restored.includes(data.row)) && !restored.includes(later);
+    demand(isRight, 'deleted/not-whole', 'the rollback has not brought the data of its point');
+  }
+
+  async function preview({ preview: claim, way, ...step }) {
+    const namespace = claim.split('/')[0];
+    await previews.open(namespace, way);
+    await install({ ...step, install: claim, kind: way === 'kept' ? 'plain' : 'preview' });
+    await remove({ remove: claim, way: way === 'kept' ? 'uninstall' : way });
+  }
+
+  async function outwait() {
+    const isClean = () => !disks.deleted.some(disks.remains);
+    // Each hour takes a write, and a new leader begins one again.
+    const isInTime = await cluster.within(1.25 * disks.lifetimeMs + 60_000, isClean);
+    demand(isInTime, 'deleted/no-expiry', 'deleted data has outlasted its time');
   }
 
   async function remove({ remove: claim, way }) {
@@ -99,7 +141,8 @@ export function createDeletionWeek(week) {
         'deleted/untold',
         "`down -v` has not told the data's fate",
       );
-    } else await charts.remove(way, claim, doomed[0].volume);
+    } else if (way === 'close' || way === 'expire') await previews[way](namespace);
+    else await charts.remove(way, claim, doomed[0].volume);
     const isGone = () =>
       doomed.every(({ volume }) => volumeNamed(volume) === null) &&
       get(cluster.state(), `core/namespaces//${namespace}`)?.metadata.deletionTimestamp === undefined &&
@@ -112,7 +155,7 @@ export function createDeletionWeek(week) {
   async function bringBack(data) {
     const { claim, volume, row, bytes } = data;
     const isBound = () => get(cluster.state(), `core/persistentvolumeclaims/${claim}`)?.status.phase === 'Bound';
-    const isOnly = disks.deleted.filter((each) => each.claim === claim && disks.isOwed(each)).length === 1;
+    const isOnly = disks.deleted.filter((each) => each.claim === claim && disks.remains(each)).length === 1;
     const isNamespaceGone = get(cluster.state(), 'core/namespaces//shop') === null;
     // A command that is cut short leaves the project locked, or a namespace into which nothing comes back unasked.
     const isByCompose = claim === composed && isOnly && !data.isAtRisk && (isNamespaceGone || data.way === 'down');
@@ -136,9 +179,14 @@ export function createDeletionWeek(week) {
   }
 
   async function prune(data) {
+    const { atMs, volume } = data;
     data.isPruned = true;
-    const { code } = await insist(`volume prune ${data.volume} --yes`, () => disks.bytesOf(data.volume) === 0);
-    demand(code === 0, 'deleted/prune', `${data.claim} could not be erased`);
+    const { code } = await insist(`volume prune ${volume} --yes`, () => disks.bytesOf(volume) === 0);
+    demand(
+      code === 0 || cluster.loop.now() - atMs >= disks.lifetimeMs,
+      'deleted/prune',
+      `${data.claim} could not be erased`,
+    );
   }
 
   async function carryOut(step) {
@@ -146,6 +194,9 @@ export function createDeletionWeek(week) {
     const data = newestOf(step.back ?? step.prune);
     if (step.install) await install(step);
     if (step.remove) await remove(step);
+    if (step.update) await update(step);
+    if (step.preview) await preview(step);
+    if (step.wait) await outwait();
     if (step.back && data && !live.has(step.back))
       await bringBack(Object.assign(data, { isAtRisk: Boolean(step.fault) }));
     if (step.prune && data) await prune(data);
@@ -172,11 +223,13 @@ export function createDeletionWeek(week) {
 
   async function play(given, terminal, log) {
     cluster = given;
-    disks = createDisks(cluster, week.diskGiB, log);
+    disks = createDisks(cluster, week, log);
     charts = createCharts(cluster);
     rows = createRows(cluster);
-    shoal = (line) => terminal.run({ line, release: { file } }, { onLock() {}, onFault() {} });
+    previews = createPreviews(cluster, insist);
+    shoal = (line, grant) => terminal.run({ line, release: { file }, grant }, { onLock() {}, onFault() {} });
     await cluster.start();
+    if (week.steps.some((step) => step.preview)) await previews.start();
     for (const step of week.steps) {
       log(`# ${JSON.stringify(step)}`);
       const fault = step.fault && cluster.sleep(step.fault.afterMs).then(() => strike(step.fault, log));
