@@ -25,10 +25,11 @@ export function shortUnit(room: Room, more: Amounts, fallPerMs: Amounts = noAmou
 
 /**
  * The unit that would run short during one of these erasures, unless it begins now. Many small files take long to
- * erase, and a writer may fill the disk faster than that empties it.
+ * erase, and a writer may fill the disk faster than that empties it. Erasing can't be undone, so the writer is
+ * expected to take at most twice as much again as it has.
  */
 export function outrunUnit(
-  { room, fallPerMs }: Reading,
+  { room, fallPerMs, fallen }: Reading,
   erasuresFor: (unit: SpaceUnit) => readonly Amounts[],
 ): SpaceUnit | undefined {
   const { thresholdsMin, filesErasedPerMs } = deletedVolumeLimits;
@@ -36,7 +37,7 @@ export function outrunUnit(
     .filter((unit) => room.capacity[unit] > 0 && fallPerMs[unit] > 0)
     .find((unit) =>
       erasuresFor(unit).some((erased) => {
-        const written = (fallPerMs[unit] * erased.inodes) / filesErasedPerMs;
+        const written = Math.min((fallPerMs[unit] * erased.inodes) / filesErasedPerMs, 2 * fallen[unit]);
         return room.free[unit] + erased[unit] - written < thresholdsMin * thresholdIn(room, unit);
       }),
     );
@@ -48,10 +49,12 @@ export interface Reading {
   /** Zero unless the disk has fallen twice in a row. A single step, such as a new copy, says nothing of the next. */
   readonly fallPerMs: Amounts;
   readonly lastStepPerMs: Amounts;
+  /** What the disk has lost since it last held still or rose. */
+  readonly fallen: Amounts;
 }
 
 export function nextReading(last: Reading | null, room: Room, atMs: number): Reading {
-  if (last === null) return { atMs, room, fallPerMs: noAmounts, lastStepPerMs: noAmounts };
+  if (last === null) return { atMs, room, fallPerMs: noAmounts, lastStepPerMs: noAmounts, fallen: noAmounts };
   const byUnit = (amountOf: (unit: SpaceUnit) => number): Amounts => ({
     bytes: amountOf('bytes'),
     inodes: amountOf('inodes'),
@@ -61,6 +64,7 @@ export function nextReading(last: Reading | null, room: Room, atMs: number): Rea
     atMs,
     room,
     lastStepPerMs: step,
+    fallen: byUnit((unit) => (step[unit] > 0 ? last.fallen[unit] + last.room.free[unit] - room.free[unit] : 0)),
     fallPerMs: byUnit((unit) => Math.min(step[unit], last.lastStepPerMs[unit])),
   };
 }

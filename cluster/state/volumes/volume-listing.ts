@@ -64,6 +64,8 @@ export interface PruneAnswer {
   readonly files: readonly Leftover[];
   /** Absent before release 0.12.0. */
   readonly deleted?: readonly DeletedSummary[];
+  /** The restore points on the nodes that have a copy of the deleted data, and go with it. */
+  readonly points?: readonly string[];
 }
 
 /** A name is that of a deleted claim or its volume, of a leftover file, or of a volume for all of its leftovers. */

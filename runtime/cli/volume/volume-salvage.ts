@@ -183,8 +183,9 @@ export async function prune(names: readonly string[], flags: PruneFlags): Promis
   const client = patient(openClient(flags));
   const post = (request: PruneRequest): Promise<PruneAnswer> =>
     client.json('POST', `${volumesPath}/prune`, { ...request, force: flags.force === true });
-  const { files, deleted = [] } = await post({ names, dryRun: true });
+  const { files, deleted = [], points = [] } = await post({ names, dryRun: true });
   if (deleted.length > 0) computer().console.log(deletedTable(deleted));
+  for (const point of points) computer().console.log(`The restore point ${point} has a copy, and goes too.`);
   if (files.length > 0) computer().console.log(leftoverTable(files, (await listVolumes(client)).volumes));
   if (flags.yes !== true) await agreed('prune', 'This data will be erased for good. ');
   // Only what was shown, whatever else has become a leftover since.

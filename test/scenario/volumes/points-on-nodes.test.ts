@@ -140,7 +140,7 @@ test("pruning a deleted claim erases its copy in a point, and not its successor'
     await shop.succeeds(`volume prune ${first} --yes`);
     await shop.sleep(5_000);
     assert.is(shop.files().length, 1);
-    await shop.succeeds(`volume prune ${second} --yes`);
+    assert.match(await shop.succeeds(`volume prune ${second} --yes`), /restore point \S+ has a copy, and goes too/);
     await shop.reaches(() => shop.files().length + shop.points().length === 0);
   }));
 

@@ -7,16 +7,16 @@ import { deletedVolumeLimits } from '../../../../cluster/limits/deleted-volumes.
 
 const gibibyte = 2 ** 30;
 
-/** A writer takes all but 3 GiB of what is free or deleted. Returns the free GiB when the erasure began, and the least. */
-function race(deleted, bytesPerMs) {
+/** A writer takes all but `leftGiB` of what is free or deleted. Returns the free GiB as the erasure began, and the least. */
+function race(deleted, bytesPerMs, freeGiB = 100, leftGiB = 3) {
   const stepMs = 100;
   const erasedPerStep = (deleted.bytes / deleted.inodes) * deletedVolumeLimits.filesErasedPerMs * stepMs;
-  let free = 100 * gibibyte;
+  let free = freeGiB * gibibyte;
   let left = deleted.bytes;
   let least = free;
   let began = null;
   let reading = null;
-  for (let atMs = 0; free + left > 3 * gibibyte; atMs += stepMs) {
+  for (let atMs = 0; free + left > leftGiB * gibibyte; atMs += stepMs) {
     const erased = began === null ? 0 : Math.min(left, erasedPerStep);
     left -= erased;
     free += erased - bytesPerMs * stepMs;
@@ -25,12 +25,16 @@ function race(deleted, bytesPerMs) {
     reading = nextReading(reading, { free: room, capacity, threshold }, atMs);
     if (shortUnit(reading.room, noAmounts, reading.fallPerMs) ?? outrunUnit(reading, () => [deleted])) began ??= free;
   }
-  return { began: Math.round(began / gibibyte), least: Math.round(least / gibibyte) };
+  return { began: began && Math.round(began / gibibyte), least: Math.round(least / gibibyte) };
 }
 
 test('a writer does not outrun the erasure of many small files', () => {
   const smallFiles = { bytes: 8 * gibibyte, inodes: 1_000_000 };
   assert.equal(race(smallFiles, 250_000), { began: 41, least: 3 });
+});
+
+test('a burst that leaves most of the room erases nothing', () => {
+  assert.equal(race({ bytes: 8 * gibibyte, inodes: 1_000_000 }, 250_000, 40, 38), { began: null, least: 30 });
 });
 
 test('large files, or a slow writer, leave the data until the disk is short', () => {

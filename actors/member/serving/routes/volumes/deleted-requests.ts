@@ -97,7 +97,7 @@ export function erasuresOf(state: State, deleted: DeletedSummary): readonly Op[]
 }
 
 /** Those that were taken of its claim since the deletion before it. */
-function pointCopiesOf(state: State, { name }: DeletedSummary): DeletedVolume[] {
+export function pointCopiesOf(state: State, { name }: DeletedSummary): DeletedVolume[] {
   const record = deletedVolumeNamed(state, name);
   if (record === null) return [];
   const earlier = list<DeletedVolume>(state, deletedVolumes)

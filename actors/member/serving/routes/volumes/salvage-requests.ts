@@ -44,7 +44,7 @@ import type { State } from '../../../../../cluster/state/state.ts';
 import type { SalvageAnswer } from '../../../../../cluster/state/volumes/volume-listing.ts';
 import { displaceChores } from '../../../../leader/controllers/chores/machine.ts';
 import { canComeBack, deletedSummaries } from '../../../../../cluster/state/volumes/deleted-volumes.ts';
-import { erasuresOf, isNamedBy } from './deleted-requests.ts';
+import { erasuresOf, isNamedBy, pointCopiesOf } from './deleted-requests.ts';
 
 /** A request with `dryRun` gets the answer alone. */
 export interface Plan {
@@ -300,7 +300,9 @@ export function planPrune(state: State, request: unknown, birth: () => Birth): P
     if (at(request, 'force') !== true && objection !== null) return conflict(objection);
     ops.push(writeRecord(record, withRetired(record ?? deletedRecord(volume, birth()), doomed)));
   }
-  return { ops, answer: { files, deleted } };
+  const copies = deleted.flatMap((each) => pointCopiesOf(state, each));
+  const points = [...new Set(copies.flatMap(({ point }) => point?.name ?? []))];
+  return { ops, answer: { files, deleted, ...(points.length > 0 && { points }) } };
 }
 
 function objectionToPrune(state: State, volume: string, doomed: readonly Leftover[]): string | null {
