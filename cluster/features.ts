@@ -33,6 +33,10 @@ export const features = {
     level: 12,
     help: 'A single replica [takes turns](../guides/storage.md#updating-a-deployment) on a local claim too, and overlaps its predecessor only if both allow two writers.',
   },
+  'site-options': {
+    level: 12,
+    help: "A site's [allowlist and sign-in](../guides/guards.md), and the middlewares in Traefik's labels.",
+  },
 } as const satisfies Record<string, Gate>;
 
 export type Feature = keyof typeof features;

@@ -33,6 +33,11 @@ export const domainLimits = {
   /** The size limit of the Secret that holds all of Traefik's middlewares. About 3,000 fit. */
   middlewaresBytesMax: 512 * 1024,
   passwordCharsMax: 256,
+  /** The middlewares of one route, and the characters of their JSON. */
+  optionsMax: 32,
+  optionsCharsMax: 32 * 1024,
+  /** The routes that labels may give one project. A deployment checks each with two requests. */
+  labelRoutesMax: 64,
   /** An Ingress may be applied before its backend, so one younger than this has no problem yet. */
   backendGraceMs: 30_000,
 } as const;

@@ -511,6 +511,18 @@ export const keyTable = {
     is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'original', needs: null,
     help: 'When a deployment found that its page answers with a server error.',
   },
+  'site-guards': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'The guards among its site options, such as `allowlist,sign-in`.',
+  },
+  'site-options': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: 'site-options',
+    help: "The Secret with the middlewares from `x-shoal` and from Traefik's labels.",
+  },
+  'site-router': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: "The router in the compose file's labels that it serves.",
+  },
   'start-after': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'In the output of `shoal deploy --print --nodes`: the workloads that a [scenario](../simulating/scenarios.md#compose-projects) starts before this one.',

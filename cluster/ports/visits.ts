@@ -32,6 +32,8 @@ export interface VisitResult {
     readonly isForHost: boolean;
     readonly notAfterMs: number;
   };
+  /** The address from which the request was sent. */
+  readonly from?: string;
   readonly status?: number;
   /** The response's `Location` header. */
   readonly location?: string;

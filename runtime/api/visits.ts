@@ -41,6 +41,7 @@ async function visitThrough(proxy: Visit['proxies'][number], { host, isTls, time
     const served = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
     const result = served === undefined ? {} : { certificate: describe(served, host) };
     if (proxy.request === null) return result;
+    const from = socket.localAddress;
     const headers = { host, 'user-agent': 'shoal-check' };
     const call = request({ ...proxy.request, headers, createConnection: () => socket }).end();
     const [response] = (await once(
@@ -51,6 +52,7 @@ async function visitThrough(proxy: Visit['proxies'][number], { host, isTls, time
     const { location, 'set-cookie': cookies } = response.headers;
     return {
       ...result,
+      ...(from !== undefined && { from }),
       status: response.statusCode ?? 0,
       ...(location !== undefined && { location }),
       ...(cookies !== undefined && { setsCookie: true }),

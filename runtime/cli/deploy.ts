@@ -21,7 +21,7 @@ Examples, in the folder of a compose file:
   ${command} --rollback    undo the last deployment`;
 
 export const confirmOption = (): Option =>
-  new Option('--confirm <project>', 'agree that this project loses a domain, a password, a service or data');
+  new Option('--confirm <project>', 'agree that this project loses a domain, a guard, a service or data');
 
 export const addDeploy = (program: Command): Command =>
   program

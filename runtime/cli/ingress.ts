@@ -91,6 +91,17 @@ export function addIngress(program: Command): readonly Command[] {
     .addOption(outputOption())
     .action(showDomains);
   ingress
+    .command('middlewares')
+    .description("show the middlewares that every project's labels may name, or replace them")
+    .argument('[file]', "a YAML file of Traefik's dynamic configuration, with http.middlewares")
+    .option('-y, --yes', "don't ask before a site loses a guard")
+    .action(async (file: string | undefined, flags: ClientFlags & { readonly yes?: boolean }) => {
+      const client = clientFor(flags);
+      await requireIngress(client);
+      const { replaceMiddlewares, showMiddlewares } = await import('./ingress/middlewares.ts');
+      await (file === undefined ? showMiddlewares(client) : replaceMiddlewares(client, file, flags.yes === true));
+    });
+  ingress
     .command('release')
     .description('let another namespace use a domain that its owner no longer uses')
     .argument('<domain>')

@@ -1,12 +1,19 @@
-// Attaches Traefik's middlewares to exactly those Ingresses that ask for a password or a redirect from `www`. Traefik
-// doesn't serve a route until it has loaded the route's middleware, so a protected site is never served without its
-// password.
+// Attaches Traefik's middlewares to exactly those Ingresses that ask for a password, site options or a redirect from
+// `www`. Traefik doesn't serve a route until it has loaded the route's middlewares, so a site is never served without
+// its guards.
 
 import { objectKey } from '../../ids.ts';
 import { workloads } from '../../objects/kinds/workloads.ts';
-import { readsMiddlewares } from '../../objects/network/ingress-revision.ts';
+import { readsMiddlewares, readsOptions } from '../../objects/network/ingress-revision.ts';
 import { ingresses, ingressNames, traefikOption } from '../../objects/network/ingress.ts';
-import { hasPassword, middlewareName, middlewarePrefix, wwwTargetsOf } from '../../objects/network/site.ts';
+import {
+  guardsOf,
+  hasOptions,
+  hasPassword,
+  middlewareName,
+  middlewarePrefix,
+  wwwTargetsOf,
+} from '../../objects/network/site.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { servedAmong } from '../../state/ingress/ingress.ts';
@@ -41,12 +48,15 @@ export function checkMiddlewares(write: Admission): Problem | null {
   if (own.length === 0) return null;
   if (lists.length > 1) return denied(write, `list its middlewares only in the annotation ${annotation}`);
   const proxy = servedAmong(writing.state, [object]).length > 0 ? get(writing.state, proxyKey) : null;
-  if (proxy === null && hasPassword(object)) {
+  const [guard] = guardsOf(object);
+  if (proxy === null && guard !== undefined) {
     return denied(
       write,
-      "its password can't be enforced, because Shoal's ingress would not serve it; run `shoal ingress enable`",
+      `its ${guard} can't be enforced, because Shoal's ingress would not serve it; run \`shoal ingress enable\``,
     );
   }
+  if (proxy !== null && hasOptions(object) && !readsOptions(proxy))
+    return denied(write, "its guards and other middlewares need this release's ingress; run `shoal ingress update`");
   if (proxy === null || readsMiddlewares(proxy)) return null;
   return denied(write, "passwords and redirects need this release's ingress; run `shoal ingress update`");
 }
@@ -54,11 +64,15 @@ export function checkMiddlewares(write: Admission): Problem | null {
 const writesIngress = ({ writing: { route } }: Admission): boolean =>
   route.resourceName === ingresses && route.subresource === '';
 
-/** The redirect comes first, so that a visitor is asked for the password only once. */
+/**
+ * The redirect comes first, so that a visitor is asked for the password only once. An allowlist comes before the
+ * password, so that outsiders can't guess at it.
+ */
 function middlewaresOf(ingress: KubeObject | null): string[] {
   if (ingress === null) return [];
   return [
     ...(wwwTargetsOf(ingress).length > 0 ? [middlewareName(ingress, 'www')] : []),
+    ...(hasOptions(ingress) ? [middlewareName(ingress, 'options')] : []),
     ...(hasPassword(ingress) ? [middlewareName(ingress, 'password')] : []),
   ].map((name) => `${name}@file`);
 }

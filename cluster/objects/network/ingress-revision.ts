@@ -11,6 +11,10 @@ export const isIngressOutdated = (daemonSet: KubeObject | null): boolean =>
   daemonSet?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'shoal' &&
   Number(daemonSet.metadata.annotations?.[ingressRevisionAnnotation] ?? 0) < ingressRevision;
 
+/** Whether this Traefik workload knows every setting of site options, and has a folder to buffer requests in. */
+export const readsOptions = ({ metadata }: KubeObject): boolean =>
+  Number(metadata.annotations?.[ingressRevisionAnnotation] ?? 0) >= 6;
+
 /**
  * Whether this Traefik workload is of a revision that reads the Secret with Shoal's password and redirect middlewares.
  */

@@ -16,8 +16,10 @@ export const ingressNames = {
   settings: 'acme',
   /** The ConfigMap in which the leader keeps Traefik's routes for challenges and redirects. */
   routes: 'acme-routes',
-  /** The Secret in which the leader keeps Traefik's middlewares for passwords and redirects from `www`. */
+  /** The Secret in which the leader keeps Traefik's middlewares for the options of sites. */
   middlewares: 'middlewares',
+  /** The Secret with the middlewares that an administrator has defined for all projects: a JSON list for each name. */
+  shared: 'shared-middlewares',
   /** The ConfigMap with the middleware that bounds each route's open requests. */
   limits: 'limits',
   /** The Ingress that names the copies of all certificates. */
@@ -71,7 +73,17 @@ export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] =
   );
 });
 
-/** The annotation that an Ingress needs for `wholeSegmentPaths`. */
+/** Of one host's routes, the one that gets a request for this path: an exact one, or else the longest prefix. */
+export function routeFor<T extends Pick<IngressRoute, 'path' | 'pathType'>>(
+  routes: readonly T[],
+  path: string,
+): T | undefined {
+  const prefixes = routes.filter((route) => route.pathType !== 'Exact' && path.startsWith(route.path));
+  const exact = routes.find((route) => route.pathType === 'Exact' && route.path === path);
+  return exact ?? prefixes.toSorted((a, b) => b.path.length - a.path.length)[0];
+}
+
+/** The annotation that an Ingress needs for `wholeSegmentPaths` and `exactPath`. */
 export const regexpPaths = { 'traefik.ingress.kubernetes.io/router.pathmatcher': 'PathRegexp' };
 
 /**
@@ -80,9 +92,15 @@ export const regexpPaths = { 'traefik.ingress.kubernetes.io/router.pathmatcher':
  * another Ingress's `/api/admin`. The slash before the anchor is there because an Ingress's path must begin with one.
  */
 export const wholeSegmentPaths = (prefix: string): Pick<IngressRoute, 'path' | 'pathType'>[] => [
-  { path: `/?^${prefix.replaceAll('.', '[.]')}$`, pathType: 'ImplementationSpecific' },
+  exactPath(prefix),
   { path: `${prefix}/`, pathType: 'Prefix' },
 ];
+
+/** Matches only this path, and outranks every prefix of it. */
+export const exactPath = (path: string): Pick<IngressRoute, 'path' | 'pathType'> => ({
+  path: `/?^${path.replaceAll('.', '[.]')}$`,
+  pathType: 'ImplementationSpecific',
+});
 
 /** The expression of `wholeSegmentPaths` reads as the exact path that it stands for. */
 function pathIn(ingress: KubeObject, entry: unknown): Pick<IngressRoute, 'path' | 'pathType'> {

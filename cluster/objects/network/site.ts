@@ -3,6 +3,8 @@
 import { shoalKey } from '../keys.ts';
 import type { KubeObject, ObjectMeta } from '../types.ts';
 import { routesOf } from './ingress.ts';
+import { guardNames } from './site-middlewares.ts';
+import type { Guard, SiteMiddleware } from './site-middlewares.ts';
 
 /** The path that deployments request to check the site, or `checkOff`. The default is `/`. */
 export const siteCheckAnnotation = shoalKey('site-check');
@@ -15,6 +17,21 @@ export const siteFailedAnnotation = shoalKey('site-failed');
 export const redirectWwwAnnotation = shoalKey('redirect-www');
 export const passwordAnnotation = shoalKey('password-secret');
 export const passwordSecretType = 'kubernetes.io/basic-auth';
+/** Names a Secret of `optionsSecretType`. Its `optionsKey` is a JSON list of `SiteOption`s, in the order that they apply. */
+export const optionsAnnotation = shoalKey('site-options');
+export const optionsSecretType = shoalKey('site-options');
+export const optionsKey = 'options.json';
+/** The guards among those options, so that a plan can compare them without reading Secrets. */
+export const guardsAnnotation = shoalKey('site-guards');
+/** On an Ingress that a Traefik router in a compose file's labels has made: the router's name. */
+export const routerAnnotation = shoalKey('site-router');
+
+/** A middleware, or the name of some that an administrator has defined for all projects. */
+export type SiteOption = SiteMiddleware | { readonly shared: string };
+
+/** For backends that speak HTTPS. Traefik reaches them by a pod's address, which no certificate names. */
+export const unverifiedTransport = 'shoal_unverified';
+
 /** Turns on sticky sessions. Traefik reads it from the backend Service, not from the Ingress. */
 export const stickyAnnotation = 'traefik.ingress.kubernetes.io/service.sticky.cookie';
 
@@ -28,9 +45,21 @@ export const isCheckPath = (text: string): boolean => /^\/[!-~]{0,1023}$/.test(t
  */
 export const isUserName = (text: string): boolean => /^[\w.@+-]{1,64}$/.test(text);
 
-export const hasPassword = (
-  ingress: { readonly metadata: { readonly annotations?: ObjectMeta['annotations'] } } | undefined,
-): boolean => ingress?.metadata.annotations?.[passwordAnnotation] !== undefined;
+type Annotated = { readonly metadata: { readonly annotations?: ObjectMeta['annotations'] } } | undefined;
+
+export const hasPassword = (ingress: Annotated): boolean =>
+  ingress?.metadata.annotations?.[passwordAnnotation] !== undefined;
+
+export const hasOptions = (ingress: Annotated): boolean =>
+  ingress?.metadata.annotations?.[optionsAnnotation] !== undefined;
+
+export const isFromLabels = (ingress: Annotated): boolean =>
+  ingress?.metadata.annotations?.[routerAnnotation] !== undefined;
+
+export function guardsOf(ingress: Annotated): Guard[] {
+  const listed = ingress?.metadata.annotations?.[guardsAnnotation]?.split(',') ?? [];
+  return guardNames.filter((guard) => listed.includes(guard) || (guard === 'password' && hasPassword(ingress)));
+}
 
 const ruleHosts = (ingress: KubeObject): Set<string> => new Set(routesOf(ingress).map(({ host }) => host));
 
@@ -67,7 +96,7 @@ export const middlewarePrefix = 'shoal_';
  * The name of one of an Ingress's Traefik middlewares. It is unique, because its parts are joined with underscores,
  * which object names can't contain.
  */
-export const middlewareName = ({ metadata }: KubeObject, purpose: 'www' | 'password'): string =>
+export const middlewareName = ({ metadata }: KubeObject, purpose: 'www' | 'options' | 'password'): string =>
   `${middlewarePrefix}${metadata.namespace}_${metadata.name.replaceAll('.', '_')}_${purpose}`;
 
 /**
@@ -87,6 +116,12 @@ export interface PageAnswer {
   readonly error?: string;
   /** A request without a password got 401. `status` is that of a request with the site's password, if it has one. */
   readonly asksForPassword?: boolean;
+  /** How a route of the domain fails to apply its options, if one does. */
+  readonly guardFault?: string;
+  /** The domain's routes have options, and Traefik applies them all. */
+  readonly hasGuards?: true;
+  /** A guard has answered in place of the application. */
+  readonly isTurnedAway?: true;
   /**
    * False until the leader has seen Traefik serve the domain's current routes. Until then, a 404 may come from Traefik
    * itself.

@@ -44,11 +44,11 @@ export interface Page {
 
 /** The page to check for a domain. Null unless `shoal deploy` has assigned the domain to a service. */
 export function pageOf(state: State, { host, routes }: Domain): Page | null {
-  const route = routes.find(({ ingress }) => composeServiceOf(ingress) !== undefined);
+  const route = frontRouteOf(routes);
   if (route === undefined || !pageHostsOf(route.ingress).includes(host)) return null;
   const { namespace = '', annotations = {} } = route.ingress.metadata;
   const { [siteCheckAnnotation]: check = '', [siteFailedAnnotation]: failedAt = '' } = annotations;
-  const path = isCheckPath(check) ? check : '/';
+  const path = isCheckPath(check) ? check : route.path;
   const hasFailed = failedAt !== '' && check !== checkOff;
   const hosts = hostsOf(state, namespace);
   const isOnTrial = check !== checkOff && hosts.onTrial.includes(host);
@@ -69,6 +69,12 @@ export function pageOf(state: State, { host, routes }: Domain): Page | null {
     watch: isAskedFor || isWatchedByDefault ? String(hashText(`${path} ${version}`)) : null,
     isWatchedByDefault,
   };
+}
+
+/** Labels may give a domain several routes, and none for `/`. */
+function frontRouteOf(routes: Domain['routes']): Domain['routes'][number] | undefined {
+  const deployed = routes.filter(({ ingress }) => composeServiceOf(ingress) !== undefined);
+  return deployed.find(({ path }) => path === '/') ?? deployed[0];
 }
 
 interface Hosts {

@@ -5,6 +5,7 @@ import { internalAddress } from '../../objects/network/node-network.ts';
 import { portsOfNode, reservedPorts } from '../../objects/network/node-ports.ts';
 import { grantedClaims, nodePortClaims } from '../../objects/network/service-claims.ts';
 import type { NetworkMember } from '../../objects/network/shared-networks.ts';
+import type { Guard } from '../../objects/network/site-middlewares.ts';
 import { resources } from '../../objects/objects.ts';
 import type { ConfigMap, Node, Service } from '../../objects/types.ts';
 import { floatingIpSettingsOf } from '../network/floating-ips.ts';
@@ -25,6 +26,8 @@ export interface DeployFacts {
   readonly user?: string | undefined;
   /** Why the project's scheduled commands must wait, if they must. */
   readonly scheduleHold?: string | undefined;
+  /** The middlewares that an administrator has defined for all projects, with the guards in each. */
+  readonly sharedMiddlewares?: Readonly<Record<string, readonly Guard[]>> | undefined;
   /** Absent until the cluster can close projects. */
   readonly isolation?: Isolation | undefined;
 }

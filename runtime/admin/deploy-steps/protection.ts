@@ -1,4 +1,4 @@
-// Asks for the project's name before a command drops a domain, a site's password, a service or data.
+// Asks for the project's name before a command drops a domain, a site's guard, a service or data.
 
 import { computer } from '../../client/computer.ts';
 import { agreed } from '../../client/ask.ts';

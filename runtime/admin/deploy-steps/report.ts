@@ -4,6 +4,8 @@ import { stripVTControlCharacters, styleText } from 'node:util';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
+import { routesOf } from '../../../cluster/objects/network/ingress.ts';
+import { isFromLabels } from '../../../cluster/objects/network/site.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { kinds } from '../deploy/live/installed.ts';
 import { listIfAllowed } from '../deploy/preflight/preflight.ts';
@@ -116,17 +118,25 @@ export async function lastLinesOf(
   return lines === '' ? [] : [`Last lines of ${name}:`, ...lines.split('\n').map((line) => `  | ${line}`)];
 }
 
+/** The other paths in an Ingress from `x-shoal` lead to other services. */
+function addressesServedBy(ingress: KubeObject): string[] {
+  return routesOf(ingress)
+    .filter(({ path }) => path === '/' || isFromLabels(ingress))
+    .map(({ host, path }) => (host === '' ? 'port 80 of every node' : `https://${host}${path.replace(/^\/$/, '')}`));
+}
+
 export async function addressLines(client: Client, { units, namespace }: Plan): Promise<string[]> {
   const width = Math.max(...units.map(({ name }) => name.length));
   // A path is served only once the service that has its domain is deployed too.
   const { items: ingresses } = await client.list(kinds.ingress, { namespace });
   async function linesOf({ name, network }: Plan['units'][number]): Promise<string[]> {
-    const hosts = network.flatMap((object) => listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host')));
-    const domains = hosts.map((host) => (host === '' ? 'port 80 of every node' : `https://${host}`));
+    const domains = (network as readonly KubeObject[])
+      .filter(({ kind }) => kind === 'Ingress')
+      .flatMap(addressesServedBy);
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
     const shared = [...sharedAddressesOf(name, ingresses).keys()].map((address) => `https://${address}`);
-    return [...domains, ...shared, ...ports].map((address) => `${name.padEnd(width)}  ${address}`);
+    return [...new Set([...domains, ...shared, ...ports])].map((address) => `${name.padEnd(width)}  ${address}`);
   }
   const [lines, classes] = await Promise.all([
     Promise.all(units.map(linesOf)),

@@ -25,7 +25,7 @@ export interface SiteOptions {
   readonly onChecked: ((verdicts: readonly SiteVerdict[]) => void) | undefined;
 }
 
-/** Says which sites are broken or don't ask for their password. Null if none. */
+/** Says which sites are broken or lack a guard. Null if none. */
 export async function judgeSites(
   client: Client,
   sites: readonly CheckedSite[],
@@ -35,6 +35,8 @@ export async function judgeSites(
   const verdicts = await visitAfter(client, sites, computer(), computer().console.error, stallMs);
   onChecked?.(verdicts);
   for (const { state, text } of verdicts) if (['maintenance', 'failing', 'silent'].includes(state)) warn(text);
+  for (const { site } of verdicts.filter(({ isTurnedAway }) => isTurnedAway))
+    computer().console.log(`https://${site.host} turns strangers away, so the page behind its guards was not checked.`);
   const failures = verdicts.filter(({ state }) => ['broken', 'stalled', 'open'].includes(state));
   if (failures.length === 0) return null;
   const lines: string[] = [];

@@ -138,6 +138,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     original: facts.original,
     isRelayed: facts.isRelayed,
     isPreview: facts.isPreview,
+    sharedMiddlewares: facts.sharedMiddlewares,
     projectName: project.name,
     isPortable: false,
     ingressHasPort80,

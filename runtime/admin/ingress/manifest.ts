@@ -106,7 +106,10 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
             serviceAccountName: name,
             priorityClassName: 'system-cluster-critical',
             containers: [container(options)],
-            volumes: [{ name: 'routes', projected: { sources: routeSources(options) } }],
+            volumes: [
+              { name: 'routes', projected: { sources: routeSources(options) } },
+              { name: 'buffers', emptyDir: {} },
+            ],
           },
         },
       },
@@ -189,7 +192,11 @@ function container(options: ManifestOptions): object {
     name,
     image,
     args: [...own.map((arg) => spelledLike(extraArgs, arg)), ...extraArgs],
-    volumeMounts: [{ name: 'routes', mountPath: routesPath, readOnly: true }],
+    volumeMounts: [
+      { name: 'routes', mountPath: routesPath, readOnly: true },
+      // A site with a limit on size has its large requests and responses buffered in files.
+      { name: 'buffers', mountPath: '/tmp' },
+    ],
     ports: Object.entries(ports).map(([entryPoint, containerPort]) => ({ name: entryPoint, containerPort })),
     env: [...quickPings, ...openRequestsEnv(options.openRequests)],
     // Traefik answers the ping before it has read the Ingresses, and has no page that tells when it has.

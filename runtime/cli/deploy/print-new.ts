@@ -49,6 +49,7 @@ export async function objectsForNewCluster(
   const surroundings = {
     ...(await surroundingsOf(compose, project, facts)),
     createsExternal: true,
+    isSimulated: Boolean(process.env[workloadVariable]),
     configOf: (name: string) => configs.get(name),
   };
   const translation = translate({ ...project, name: namespace }, surroundings);

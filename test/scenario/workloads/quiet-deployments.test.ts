@@ -20,12 +20,12 @@ test('a deployment repeats neither a warning nor an unchanged volume, except in 
     assert.match(dryRun, volumeLine);
 
     await shop.succeeds('deploy db', site(2));
-    const labelled = site(2, { labels: { 'traefik.enable': 'true' } });
+    const labelled = site(2, { labels: { 'a label': 'true' } });
     const third = await shop.succeeds('deploy', labelled);
-    assert.match(third, 'no proxy reads these');
+    assert.match(third, 'is not valid as an annotation');
     assert.not.match(third, proxyWarning);
     await shop.succeeds('deploy', site(2));
-    assert.match(await shop.succeeds('deploy', labelled), 'no proxy reads these');
+    assert.match(await shop.succeeds('deploy', labelled), 'is not valid as an annotation');
 
     await shop.fails('deploy', site('crashes'));
     assert.match(await shop.succeeds('deploy', site(3)), proxyWarning);

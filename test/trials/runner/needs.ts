@@ -28,6 +28,7 @@ const programs = [
   'lego',
   'micromamba',
   'mkfs.btrfs',
+  'oauth2-proxy',
   'qemu-aarch64-static',
   'qemu-system-aarch64',
   'tcpdump',

@@ -1,4 +1,4 @@
-// Keeps the middlewares for passwords and for redirects from `www` in a Secret, which Traefik reads as a file.
+// Keeps the middlewares for passwords, site options and redirects from `www` in a Secret, which Traefik reads as a file.
 
 import { sha1 } from '@noble/hashes/legacy.js';
 import { encodeBase64, encodeBase64Bytes } from '../../../../cluster/api/resources/shared/base64.ts';
@@ -6,12 +6,19 @@ import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import {
+  hasOptions,
   hasPassword,
   middlewareName,
+  optionsSecretType,
   passwordSecretType,
+  unverifiedTransport,
   wwwTargetsOf,
 } from '../../../../cluster/objects/network/site.ts';
-import { createOp, keyOf, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
+import { traefikMiddleware } from '../../../../cluster/objects/network/site-middlewares.ts';
+import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
+import { handoverLimits } from '../../../../cluster/limits/handover.ts';
+import { probeOf, sharedMiddlewaresKey, siteOptionsOf } from '../../../core/site-options.ts';
+import { createOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Secret } from '../../../../cluster/objects/types.ts';
 import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
 import { ingressClassKey, servedAmong } from '../../../../cluster/state/ingress/ingress.ts';
@@ -42,12 +49,16 @@ type Middleware = readonly [name: string, settings: object];
 
 function matters({ key, object, previous }: Change): boolean {
   const { resource } = splitKey(key);
-  if (resource === resources.secrets) return key === secretKey || (object as Secret).type === passwordSecretType;
+  if (key === secretKey || key === sharedMiddlewaresKey) return true;
+  if (resource === resources.secrets)
+    return [passwordSecretType, optionsSecretType].includes((object as Secret).type ?? '');
   if (resource !== ingresses) return key === ingressClassKey;
   return [object, previous ?? object].some(needsMiddleware);
 }
 
-const needsMiddleware = orMalformed((ingress: KubeObject) => hasPassword(ingress) || wwwTargetsOf(ingress).length > 0);
+const needsMiddleware = orMalformed(
+  (ingress: KubeObject) => hasPassword(ingress) || hasOptions(ingress) || wwwTargetsOf(ingress).length > 0,
+);
 const ingressesInNeed = createSubset(ingresses, needsMiddleware);
 
 function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarded }: ReconcileContext): Reconciliation {
@@ -56,24 +67,68 @@ function reconcile(state: State, _: string, { newUid, nowWallMs, each = unguarde
   const wanted = wantedMiddlewares(state, each);
   const stored = get<Secret>(state, secretKey);
   if (stored === null && wanted.length === 0) return nothing;
-  // Omit the `http` section if there are no middlewares, because Traefik rejects an empty section.
-  const file = wanted.length === 0 ? {} : { http: { middlewares: Object.fromEntries(wanted) } };
-  const data = { [fileName]: encodeBase64(JSON.stringify(file)) };
+  const data = { [fileName]: encodeBase64(fileOf(wanted, ingressesInNeed(state).values().some(hasOptions))) };
   if (stored?.data?.[fileName] === data[fileName]) return nothing;
   if (stored !== null) return { steps: [{ ops: [updateOp(resources.secrets, stored, { ...stored, data })] }] };
   const secret = { apiVersion: 'v1', kind: 'Secret', type: 'Opaque', metadata, data };
   return { steps: [{ ops: [createOp(resources.secrets, newborn(secret, { uid: newUid(), nowWallMs }))] }] };
 }
 
+/** It has the timeout and the fresh connections that Traefik's flags give to other backends. */
+const serversTransports = {
+  [unverifiedTransport]: {
+    insecureSkipVerify: true,
+    maxIdleConnsPerHost: -1,
+    forwardingTimeouts: { dialTimeout: `${handoverLimits.dialSeconds}s` },
+  },
+};
+
+function fileOf(middlewares: readonly Middleware[], needsTransport: boolean): string {
+  // Traefik rejects an empty section.
+  if (middlewares.length === 0) return '{}';
+  const http = { middlewares: Object.fromEntries(middlewares), ...(needsTransport && { serversTransports }) };
+  // Traefik evaluates the file as a template. In JSON, two braces open in a row only inside a string.
+  return JSON.stringify({ http }).replaceAll('{{', String.raw`\u007b\u007b`);
+}
+
+/**
+ * The routes of one compose service get their middlewares together or not at all. Without its own, the requests for a
+ * guarded path would go to the route for the rest of the site.
+ */
 function wantedMiddlewares(state: State, each: PerObject): Middleware[] {
-  const byIngress = new Map<string, Middleware[]>();
+  const bySite = new Map<string, Middleware[]>();
   for (const ingress of servedAmong(state, ingressesInNeed(state).values())) {
-    const own = each.attempt(ingresses, ingress, () => [...redirectOf(ingress), ...passwordOf(state, ingress)]) ?? [];
-    if (own.length > 0) byIngress.set(keyOf(ingresses, ingress), own);
+    const build = (): Middleware[] => [
+      ...redirectOf(ingress),
+      ...chainOf(state, ingress),
+      ...passwordOf(state, ingress),
+    ];
+    const own = each.attempt(ingresses, ingress, build) ?? [];
+    const key = objectKey(
+      ingresses,
+      ingress.metadata.namespace ?? '',
+      composeServiceOf(ingress) ?? ingress.metadata.name,
+    );
+    if (own.length > 0) bySite.set(key, [...(bySite.get(key) ?? []), ...own]);
   }
-  const sizes = new Map([...byIngress].map(([key, own]) => [key, JSON.stringify(own).length]));
-  for (const key of beyondRoom(sizes, domainLimits.middlewaresBytesMax)) byIngress.delete(key);
-  return [...byIngress.values()].flat();
+  const sizes = new Map([...bySite].map(([key, own]) => [key, JSON.stringify(own).length]));
+  for (const key of beyondRoom(sizes, domainLimits.middlewaresBytesMax)) bySite.delete(key);
+  return [...bySite.values()].flat();
+}
+
+/** Answers everyone with 503, since no connection comes from the broadcast address. */
+const closed = { ipAllowList: { sourceRange: ['255.255.255.255'], rejectStatusCode: 503 } };
+
+/** Builds the chain of an Ingress's site options. Options that can't be read close the route, which keeps its requests. */
+function chainOf(state: State, ingress: KubeObject): Middleware[] {
+  if (!hasOptions(ingress)) return [];
+  const name = middlewareName(ingress, 'options');
+  const options = siteOptionsOf(state, ingress);
+  if (typeof options === 'string') return [[name, closed]];
+  const { query, location } = probeOf(options);
+  const probe = { redirectRegex: { regex: `^.*[?]${query}$`, replacement: location } };
+  const links = [probe, ...options.map(traefikMiddleware)].map((link, index): Middleware => [`${name}${index}`, link]);
+  return [[name, { chain: { middlewares: links.map(([link]) => link) } }], ...links];
 }
 
 /**

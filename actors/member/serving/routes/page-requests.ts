@@ -10,6 +10,7 @@ import { domainKey, domainAt, versionOf } from '../../../../cluster/state/ingres
 import { pageOf } from '../../../../cluster/state/ingress/pages.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { visitGuards } from '../../../core/guard-visit.ts';
 import { visitPage } from '../../../core/page-visit.ts';
 import type { PageVisitor } from '../../../core/page-visit.ts';
 
@@ -31,9 +32,9 @@ export function createPageRequests(visitor: PageVisitor): PageRequests {
     if (inFlight >= domainLimits.pagesInFlightMax)
       return respond(failure(429, 'TooManyRequests', 'too many pages are being checked; try again'));
     const isRouted = get<DomainRecord>(state, domainKey(host))?.version === versionOf(state, domain);
-    const hasStarted = visitPage(visitor, state, page, turn++, (result) => {
+    const ownTurn = turn++;
+    const hasStarted = visitPage(visitor, state, page, ownTurn, (result) => {
       const { status = null, error, asksForPassword, redirectedTo, isLoop } = result;
-      inFlight -= 1;
       const answer: PageAnswer = {
         path: page.path,
         ...(redirectedTo && { redirectedTo }),
@@ -44,7 +45,11 @@ export function createPageRequests(visitor: PageVisitor): PageRequests {
         isRouted,
         hasBackend: page.hasBackend,
       };
-      respond({ status: 200, headers: { 'content-type': 'application/json' }, body: `${JSON.stringify(answer)}\n` });
+      visitGuards(visitor, state, { domain, page, turn: ownTurn }, (found) => {
+        inFlight -= 1;
+        const body = `${JSON.stringify({ ...answer, ...found })}\n`;
+        respond({ status: 200, headers: { 'content-type': 'application/json' }, body });
+      });
     });
     if (hasStarted) inFlight += 1;
     else respond(failure(404, 'NotFound', 'no node has a ready Traefik'));

@@ -17,6 +17,8 @@ import type { Domain } from '../../../../cluster/state/ingress/domains.ts';
 import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import { pageErrorOf, pageOf } from '../../../../cluster/state/ingress/pages.ts';
 import { get } from '../../../../cluster/state/query.ts';
+import { hasOptions } from '../../../../cluster/objects/network/site.ts';
+import { siteOptionsOf } from '../../../core/site-options.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { CertificateStatus } from '../../../peer/status.ts';
 
@@ -76,6 +78,16 @@ function pageFailure(
   };
 }
 
+/** Why a route answers everyone with 503, if one does because its options can't be read. */
+function closureOf(state: State, { routes }: Domain): string | undefined {
+  for (const { ingress, path } of routes) {
+    const options = hasOptions(ingress) ? siteOptionsOf(state, ingress) : [];
+    if (typeof options === 'string')
+      return `Its path ${path || '/'} is closed, because ${options}. Deploy the project again.`;
+  }
+  return undefined;
+}
+
 function verdict(
   state: State,
   domain: Domain,
@@ -85,6 +97,8 @@ function verdict(
   if (readyProxies(state, 'web').length === 0) {
     return { state: 'Failing', cause: 'proxy', message: `No node has a ready Traefik. ${seeTraefik}` };
   }
+  const closure = closureOf(state, domain);
+  if (closure !== undefined) return { state: 'Failing', cause: 'route', message: closure };
   for (const route of domain.routes) {
     const backend = backendOf(state, route.ingress.metadata.namespace ?? '', route);
     if (typeof backend !== 'string' && hasReadyEndpoint(state, backend, route)) continue;

@@ -1,9 +1,9 @@
-// Finds the domains, passwords and services that a plan takes away from a project.
+// Finds the domains, guards and services that a plan takes away from a project, and the domains that its labels expose.
 
 import { hostsOf } from '../../../../cluster/objects/network/ingress.ts';
-import { hasPassword } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
+import { guardLosses, newLabelDomains } from './exposures.ts';
 import { supersededIn } from './leftovers.ts';
 import type { Situation } from '../situation.ts';
 import { runsIn } from '../translate/workload.ts';
@@ -14,7 +14,8 @@ export function lossesOf({
   installed,
   inFile,
   prune,
-}: Pick<Situation, 'plan' | 'installed' | 'inFile' | 'prune'>): string[] {
+  before: deployed,
+}: Pick<Situation, 'before' | 'plan' | 'installed' | 'inFile' | 'prune'>): string[] {
   const isPlanned = (object: KubeObject): boolean => plan.units.some((unit) => runsIn(unit, serviceOf(object)));
   const hasLeft = (object: KubeObject): boolean => !isPlanned(object) && !inFile.includes(serviceOf(object) ?? '');
   const isRemoved = (object: KubeObject): boolean =>
@@ -22,13 +23,12 @@ export function lossesOf({
   const before = installed.filter((object) => object.kind === 'Ingress' && isOurs(object));
   const planned = plan.units.flatMap(({ network }) => network.filter(({ kind }) => kind === 'Ingress'));
   const after = [...(planned as KubeObject[]), ...before.filter((each) => !isPlanned(each) && !isRemoved(each))];
-  const ofSites = before.flatMap((old) =>
-    hostsOf(old).flatMap((host) => {
-      const next = after.find((each) => hostsOf(each).includes(host));
-      if (next === undefined) return [domainLoss(host)];
-      return hasPassword(old) && !hasPassword(next) ? [`${host} would no longer ask for a password`] : [];
-    }),
-  );
+  const served = new Set(after.flatMap(hostsOf));
+  const ofSites = [
+    ...[...new Set(before.flatMap(hostsOf))].filter((host) => !served.has(host)).map(domainLoss),
+    ...guardLosses(before, after),
+    ...newLabelDomains({ installed, before: deployed }, planned as KubeObject[]),
+  ];
   const pruned = workloadsIn(installed).filter((each) => prune && hasLeft(each));
   return [...ofSites, ...new Set(pruned.map((each) => serviceLoss(serviceOf(each) ?? '')))];
 }

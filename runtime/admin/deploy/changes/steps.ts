@@ -3,7 +3,7 @@
 import { at, textAt, textsAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { hostsOf } from '../../../../cluster/objects/network/ingress.ts';
+import { hostsOf, routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { changedExternals } from './externals.ts';
 import { findIn, isOurs, serviceOf } from '../live/installed.ts';
@@ -21,7 +21,9 @@ import type { Situation } from '../situation.ts';
 import { stoppedReplicasOf } from '../live/stop.ts';
 import { variableLines } from '../variables/differences.ts';
 import {
+  guardsOf,
   hasPassword,
+  isFromLabels,
   passwordAnnotation,
   pathsLeftOpen,
   stickyAnnotation,
@@ -148,12 +150,23 @@ function sharedNodeLines(situation: Situation, workload: Manifest, node: string 
 function siteLines({ installed }: Situation, network: readonly Manifest[]): string[] {
   const ingress = network.find(({ kind }) => kind === 'Ingress');
   if (ingress === undefined) return [];
-  const lines: string[] = [];
+  const lines = network.filter(({ kind }) => kind === 'Ingress').flatMap(guardLines);
   if (hasPassword(ingress)) lines.push(...passwordLines(ingress, installed));
-  else if (hasPassword(findIn(installed, ingress))) lines.push('it stops asking visitors for a password');
+  else if (hasPassword(findIn(installed, ingress)) && !guardsOf(ingress).includes('password'))
+    lines.push('it stops asking visitors for a password');
   if (network.some(({ metadata }) => metadata.annotations?.[stickyAnnotation] === 'true'))
     lines.push('its sessions are sticky, so it fails over later');
   return lines;
+}
+
+/** `x-shoal.password` has lines of its own. */
+function guardLines(ingress: Manifest): string[] {
+  const guards = guardsOf(ingress).filter((guard) => guard !== 'password' || !hasPassword(ingress));
+  if (guards.length === 0) return [];
+  const routes = routesOf(ingress as KubeObject).filter(({ path }) => path === '/' || isFromLabels(ingress));
+  return [
+    `it guards ${routes.map(({ host, path }) => host + path.replace(/^\/$/, '')).join(', ')} by ${guards.join(', ')}`,
+  ];
 }
 
 function passwordLines(site: Manifest, installed: readonly KubeObject[]): string[] {
@@ -211,10 +224,15 @@ function boundaryLines({ installed }: Situation, { name, network }: Unit): strin
 }
 
 function domainLines({ installed }: Situation, name: string, network: readonly Manifest[]): string[] {
-  const hostsIn = (objects: readonly (KubeObject | Manifest)[]): string[] =>
-    objects
-      .filter((each) => each.kind === 'Ingress' && each.metadata.name === name)
-      .flatMap((each) => hostsOf(each as KubeObject));
+  const hostsIn = (objects: readonly (KubeObject | Manifest)[]): string[] => [
+    ...new Set(
+      (objects as readonly KubeObject[])
+        .filter(
+          (each) => each.kind === 'Ingress' && (isFromLabels(each) ? serviceOf(each) : each.metadata.name) === name,
+        )
+        .flatMap(hostsOf),
+    ),
+  ];
   const before = hostsIn(installed);
   const after = hostsIn(network);
   return [

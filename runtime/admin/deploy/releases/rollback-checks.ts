@@ -2,7 +2,7 @@
 
 import { namesIn } from '../../../../cluster/api/access/podreferences.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
-import { passwordAnnotation } from '../../../../cluster/objects/network/site.ts';
+import { optionsAnnotation, passwordAnnotation } from '../../../../cluster/objects/network/site.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { storedImagesFor } from '../images/images.ts';
@@ -42,7 +42,9 @@ export async function missingParts(
 
 const secretsNamedBy = ({ workload, network }: Unit): string[] => [
   ...namesIn(at(workload, 'spec.template') as Pod, 'secret'),
-  ...network.flatMap(({ metadata }) => metadata.annotations?.[passwordAnnotation] ?? []),
+  ...network.flatMap(({ metadata }) =>
+    [passwordAnnotation, optionsAnnotation].flatMap((key) => metadata.annotations?.[key] ?? []),
+  ),
 ];
 
 async function missingImages(

@@ -3,8 +3,11 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { messageOf } from '../../../../cluster/error-message.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
+import { routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import {
   checkOff,
+  guardsOf,
+  hasOptions,
   hasPassword,
   pageHostsOf,
   pagesPath,
@@ -38,12 +41,14 @@ export interface SiteVerdict {
   readonly site: CheckedSite;
   /**
    * `broken`: answers 5xx, but worked before the deployment. `failing`: answers 5xx, and isn't known to have worked.
-   * `open`: doesn't ask for its password. `stalled`: worked before, and hangs or answers 503 where that is a failure.
+   * `open`: lacks one of its guards. `stalled`: worked before, and hangs or answers 503 where that is a failure.
    * A loop of redirects counts like a 5xx.
    */
   readonly state: 'answers' | 'maintenance' | 'broken' | 'stalled' | 'failing' | 'open' | 'silent' | 'unserved';
   readonly text: string;
   readonly isLoop?: boolean;
+  /** A guard has answered, so the application wasn't checked. */
+  readonly isTurnedAway?: true | undefined;
   /** Some of the requests got a good answer. */
   readonly hasAnswered?: boolean;
 }
@@ -96,16 +101,23 @@ export function sitesToCheck(
     oldIngress === undefined ||
     oldIngress !== findIn(old, ingress) ||
     !sameContent(optionsOf(ingress), optionsOf(oldIngress));
-  return [...planned, ...untouched]
-    .filter((ingress) => isChecked(ingress) || hasPassword(ingress))
-    .flatMap((ingress) =>
-      pageHostsOf(ingress).map((host) => ({
-        host,
-        ingress,
-        oldIngress: old.find((each) => pageHostsOf(each).includes(host)),
-      })),
-    )
-    .filter((site) => changesPods || isChanged(site) || hasFailed(site) || hasPassword(site.ingress));
+  const all = [...planned, ...untouched];
+  const isGuarded = (host: string): boolean =>
+    all.some((ingress) => pageHostsOf(ingress).includes(host) && (hasPassword(ingress) || hasOptions(ingress)));
+  return [...new Set(all.flatMap(pageHostsOf))]
+    .map((host) => ({ host, ingress: frontOf(all, host) as KubeObject, oldIngress: frontOf(old, host) }))
+    .filter(
+      (site) =>
+        isGuarded(site.host) || (isChecked(site.ingress) && (changesPods || isChanged(site) || hasFailed(site))),
+    );
+}
+
+/** Of the Ingresses that share a host, the one with its front page. */
+function frontOf(ingresses: readonly KubeObject[], host: string): KubeObject | undefined {
+  const serving = ingresses.filter((each) => pageHostsOf(each).includes(host));
+  return (
+    serving.find((each) => routesOf(each).some((route) => route.host === host && route.path === '/')) ?? serving[0]
+  );
 }
 
 /** Records which sites answer before the deployment. Each attempt goes through a different node. */
@@ -209,15 +221,25 @@ function judge(site: CheckedSite, answer: PageAnswer | null, failsOnStall: boole
   const regression = `${found}, but worked before ${site.occasion ?? 'this deployment'}`;
   const status = answer?.status ?? null;
   if (failsOnStall && answer !== null && isStalled(answer)) return { site, state: 'stalled', text: regression };
-  if (hasPassword(site.ingress) && answer?.asksForPassword !== true)
-    return { site, state: 'open', text: `${found}, where it should ask for the password` };
+  const gap = gapIn(site, answer);
+  if (gap !== null) return { site, state: 'open', text: gap };
   if (answer === null) return { site, state: 'unserved', text: found };
   if (status === null) return { site, state: 'silent', text: `${found}, so its page was not checked` };
   const isLoop = answer.isLoop === true;
-  if (status < 500 && !isLoop) return { site, state: 'answers', text: found };
+  if (status < 500 && !isLoop) return { site, state: 'answers', text: found, isTurnedAway: answer.isTurnedAway };
   if (status === 503 && answer.hasBackend) return { site, state: 'maintenance', text: `${found}, as in maintenance` };
   if (site.answeredBefore !== true) return { site, state: 'failing', text: found };
   return { site, state: 'broken', isLoop, text: regression };
+}
+
+/** How the site fails to keep its guards, if it does. A guard before the password may stop the check first. */
+function gapIn(site: CheckedSite, answer: PageAnswer | null): string | null {
+  if (answer?.guardFault !== undefined) return answer.guardFault;
+  if (hasPassword(site.ingress) && answer?.asksForPassword !== true && answer?.isTurnedAway !== true)
+    return `${describeAnswer(site, answer)}, where it should ask for the password`;
+  const [guard] = guardsOf(site.ingress);
+  if (guard === undefined || answer?.hasGuards === true || answer?.asksForPassword === true) return null;
+  return `${describeAnswer(site, answer)}, so its ${guard} could not be checked`;
 }
 
 /** A 504 is how a proxy in front of the application reports that it hangs. */

@@ -10,6 +10,8 @@ import type { ObjectInput } from '../../../../sdk/client.ts';
 import type { KnownConfig } from './deployed.ts';
 import type { ComposeService, Project } from './project.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import type { Guard } from '../../../../cluster/objects/network/site-middlewares.ts';
+import type { LabelRoute } from './label-routes.ts';
 import type { Usage } from './usage.ts';
 import type { Original } from './copies.ts';
 
@@ -56,6 +58,10 @@ export interface Surroundings {
   readonly isRelayed?: boolean | undefined;
   readonly hasOneNode?: boolean;
   readonly isPreview?: boolean | undefined;
+  /** The objects are for a simulation, which has no ingress and no visitors, so Traefik's labels aren't read. */
+  readonly isSimulated?: boolean;
+  /** The middlewares that an administrator has defined for all projects, with the guards in each. */
+  readonly sharedMiddlewares?: Readonly<Record<string, readonly Guard[]>> | undefined;
   /** As Compose knows it. The translation gets the project under its namespace's name. */
   readonly projectName?: string | undefined;
   isFolder?(path: string): boolean;
@@ -124,6 +130,8 @@ export interface ServiceContext extends Findings {
   /** As the file spells it. */
   readonly name: string;
   readonly service: ComposeService;
+  /** The routes that Traefik's labels give the whole project. */
+  readonly labelRoutes?: readonly LabelRoute[];
 }
 
 export const managedByLabel = 'app.kubernetes.io/managed-by';

@@ -26,7 +26,10 @@ export const handled: ReadonlySet<string> = new Set([
   ...under('services.*.healthcheck', 'test disable interval timeout retries start_period'),
   ...inService('secrets configs').flatMap((parent) => under(parent, 'source target uid gid mode')),
   ...under('services.*.volumes', 'type source target read_only tmpfs.size volume.nocopy volume.subpath'),
-  ...under('services.*.deploy', 'mode endpoint_mode replicas restart_policy.condition restart_policy.max_attempts'),
+  ...under(
+    'services.*.deploy',
+    'mode endpoint_mode labels replicas restart_policy.condition restart_policy.max_attempts',
+  ),
   ...under('services.*.deploy.update_config', 'order parallelism failure_action monitor'),
   ...under(
     'services.*.deploy.resources',
@@ -73,7 +76,7 @@ const ignored = explained(
   ],
   [
     [
-      ...inService('domainname deploy.labels volumes.tmpfs.mode networks.*.priority networks.*.gw_priority'),
+      ...inService('domainname volumes.tmpfs.mode networks.*.priority networks.*.gw_priority'),
       ...inService('ports.name ports.app_protocol depends_on.*.* healthcheck.* secrets.* configs.*'),
       ...paths('volumes.*.labels secrets.*.labels configs.*.labels'),
       ...under('networks.*', 'attachable labels driver driver_opts ipam enable_ipv4 enable_ipv6'),

@@ -2,14 +2,12 @@
 
 import { tlsAcmeAnnotation } from '../../../../cluster/objects/network/acme.ts';
 import { unreadyFallbackAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
-import { nameError } from '../../../../cluster/objects/values/names.ts';
 import {
   allPortsAnnotation,
   dnsAliasAnnotation,
   serviceNameFor,
 } from '../../../../cluster/objects/network/service-annotations.ts';
 import {
-  hashOf,
   managedByLabel,
   manager,
   mayUseShoal,
@@ -28,10 +26,12 @@ import type { ComposeService } from './project.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import { webPortName } from '../../../../cluster/objects/network/site.ts';
 import { checkedPathsOf, domainsOf, pathRoutesOf } from './site-paths.ts';
-import { refuseLostGuards } from './proxy-guards.ts';
-import { hasPassword, sharedSiteOf, siteKeys, siteOf } from './site.ts';
+import { routedSiteOf } from './label-route-objects.ts';
+import type { RoutedSite } from './label-route-objects.ts';
+import { isDomain } from './label-routes.ts';
+import { backendNamed, sharedSiteOf, signInPortsOf, siteKeys, siteOf } from './site.ts';
 import type { TranslatedSite } from './site.ts';
-import { regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
+import { ingressNames, regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -43,6 +43,8 @@ export interface Reach {
   /** Empty unless it gets only these paths of its domains. */
   readonly paths: readonly string[];
   readonly site: TranslatedSite;
+  /** Set if Traefik's labels give it routes. */
+  readonly routed: RoutedSite | undefined;
   /** The container's port for its domains. Without any, it gets the requests for all other domains. */
   readonly webPort: number | undefined;
   readonly published: readonly Published[];
@@ -62,17 +64,19 @@ export function reachOf(context: ServiceContext): Reach {
   const { port, client_address: clientAddress = true } = extensionOf(extension, keys, context);
   if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
   const domains = domainsOf(context.service);
-  for (const name of domains.filter((each) => nameError(each, 'subdomain') !== null || !/\.[a-z][^.]*$/.test(each)))
+  for (const name of domains.filter((each) => !isDomain(each)))
     context.refuse('x-shoal.domain', `expected a name such as app.example.com, not "${name}"`);
   const named = [...ports.map(({ target, protocol = 'tcp' }) => `${target}/${protocol}`), ...expose].map(portOf);
   const distinct = [...new Map(named.map((each) => [portName(each), each])).values()];
   if (domains.length === 0 && port !== undefined)
     context.refuse('x-shoal.port', 'add the domain that leads to this port');
-  const wanted = publishedOf(context, domains.length > 0);
+  const routed = routedSiteOf(context, (given) => webPortOf(context, given, distinct, 'labels'));
+  const wanted = publishedOf(context, domains.length > 0 || routed !== undefined);
   const viaIngress = wanted.find((each) => context.surroundings.ingressHasPort80 && portName(each) === 'tcp-80');
   if (viaIngress !== undefined)
     context.warn('ports', "80 is the Ingress controller's, which passes on the requests that match no domain");
-  const webPort = domains.length > 0 ? webPortOf(context, port, distinct) : viaIngress && Number(viaIngress.targetPort);
+  const otherWebPort = routed?.ports[0] ?? (viaIngress && Number(viaIngress.targetPort));
+  const webPort = domains.length > 0 ? webPortOf(context, port, distinct, 'x-shoal.port') : otherWebPort;
   const containerPorts = webPort === undefined ? [] : [{ name: webPortName, containerPort: webPort, protocol: 'TCP' }];
   const published = wanted
     .filter((each) => each !== viaIngress)
@@ -87,9 +91,8 @@ export function reachOf(context: ServiceContext): Reach {
     });
   const isWebPublished = wanted.some(({ targetPort, protocol }) => targetPort === webPort && protocol === 'TCP');
   const paths = checkedPathsOf(context);
-  const site = (paths.length > 0 ? sharedSiteOf : siteOf)(context, domains, isWebPublished);
-  if (webPort !== undefined) refuseLostGuards(context, hasPassword(context, domains));
-  return { domains, paths, site, webPort, published, containerPorts, ports: distinct };
+  const site = (paths.length > 0 ? sharedSiteOf : siteOf)(context, domains, { webPort, isPublished: isWebPublished });
+  return { domains, paths, site, routed, webPort, published, containerPorts, ports: distinct };
 }
 
 const portOf = (text: string): PortNumber => ({
@@ -97,15 +100,24 @@ const portOf = (text: string): PortNumber => ({
   protocol: text.split('/')[1]?.toUpperCase() ?? 'TCP',
 });
 
-function webPortOf(context: ServiceContext, given: unknown, ports: readonly PortNumber[]): number | undefined {
+function webPortOf(
+  context: ServiceContext,
+  given: unknown,
+  ports: readonly PortNumber[],
+  key: 'x-shoal.port' | 'labels',
+): number | undefined {
   const { configOf, isDraft } = context.surroundings;
   const ofImage = (configOf?.(context.name)?.ports ?? (isDraft ? ['80'] : [])).map(portOf);
   const [only, other] = (ports.length > 0 ? ports : ofImage).filter(({ protocol }) => protocol === 'TCP');
   const port = given === undefined && other === undefined ? only?.port : Number(given);
   if (port !== undefined && Number.isInteger(port) && port >= 1 && port <= 65_535) return port;
-  context.refuse('x-shoal.port', 'set it to the port on which the container serves HTTP');
+  const setting = key === 'labels' ? 'traefik.http.services.NAME.loadbalancer.server.port' : 'it';
+  context.refuse(key, `set ${setting} to the port on which the container serves HTTP`);
   return undefined;
 }
+
+const proxyWarning =
+  "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For";
 
 export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
   const { domains, site, webPort, published } = reach;
@@ -120,12 +132,12 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
     return service({ ...metadataOf(context), name, annotations }, spec);
   });
   objects.push(...publishingServicesOf(context, published));
-  if (webPort !== undefined) {
+  if (reach.routed !== undefined) {
+    context.warn('labels', proxyWarning);
+    objects.push(...reach.routed.objects);
+  } else if (webPort !== undefined) {
     const port = backendOf(context, context.name).service.port.name;
-    context.warn(
-      domains.length > 0 ? 'x-shoal.domain' : 'ports',
-      "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For",
-    );
+    context.warn(domains.length > 0 ? 'x-shoal.domain' : 'ports', proxyWarning);
     objects.push(
       service(
         { ...metadataOf(context, '-ingress'), annotations: site.serviceAnnotations },
@@ -171,6 +183,7 @@ function aliasesOf(context: ServiceContext, own: string, spellings: readonly str
   const { project, surroundings } = context;
   const domains = Object.values(project.services)
     .flatMap((each) => at(each['x-shoal'], 'domain') ?? [])
+    .concat(context.labelRoutes?.flatMap(({ matches }) => matches.map(({ host }) => host)) ?? [])
     .map((each) => String(each).toLowerCase());
   const asked = [...new Set(spellings.map((each) => each.toLowerCase()))].filter(
     (each) => each !== own && !domains.includes(each),
@@ -199,11 +212,8 @@ function namesOf(context: ServiceContext): string[] {
   return [name, ...others.filter((each) => !taken.has(objectName(each)))];
 }
 
-function backendOf(context: ServiceContext, service: string): { service: { name: string; port: { name: string } } } {
-  const { namespace, name } = metadataOf({ ...context, name: service }, '-ingress');
-  // Traefik joins namespace, Service and port with dashes, so only the port can tell `a-b`/`c` from `a`/`b-c`.
-  return { service: { name, port: { name: `web-${hashOf([namespace, name])}x` } } };
-}
+const backendOf = (context: ServiceContext, name: string): ReturnType<typeof backendNamed> =>
+  backendNamed({ ...context, name }, '-ingress');
 
 /** Other ingress controllers match a prefix by whole segments anyway. */
 function otherPathsOf(context: ServiceContext, host: string): object[] {
@@ -236,7 +246,7 @@ function ingressOf(context: ServiceContext, { hosts: domains, ingressAnnotations
 const networksOf = ({ networks }: ComposeService): string[] => Object.keys(networks ?? {});
 
 /** Keeps services apart where the file does, by several networks, an internal one or none. */
-function policyOf(context: ServiceContext, { published, webPort }: Reach): Manifest[] {
+function policyOf(context: ServiceContext, { published, webPort, routed }: Reach): Manifest[] {
   const { project, service } = context;
   const runs = { [managedByLabel]: manager, [runOfLabel]: objectName(context.name) };
   const selected = [
@@ -277,7 +287,21 @@ function policyOf(context: ServiceContext, { published, webPort }: Reach): Manif
   ]);
   return policy({
     policyTypes: isInternal ? ['Ingress', 'Egress'] : ['Ingress'],
-    ingress: [{ from: peers }, ...(ports === undefined ? [] : [{ ports }])],
+    ingress: [{ from: peers }, ...(ports === undefined ? [] : [{ ports }]), ...proxyRulesOf(context, routed)],
     egress: isInternal ? [{ to: peers }] : undefined,
   });
+}
+
+/** Lets Traefik reach the further ports of the labels' routes, and those of a sign-in server. */
+function proxyRulesOf(context: ServiceContext, routed: RoutedSite | undefined): object[] {
+  const numbers = new Set([...(routed?.ports.slice(1) ?? []), ...signInPortsOf(context)]);
+  if (numbers.size === 0) return [];
+  const ports = [...numbers].map((port) => ({ port, protocol: 'TCP' }));
+  if (context.surroundings.isPortable) return [{ ports }];
+  return [
+    {
+      from: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': ingressNames.namespace } } }],
+      ports,
+    },
+  ];
 }

@@ -1,5 +1,6 @@
-// Translates the `x-shoal` keys that apply to a service with a domain: `check`, `www`, `sticky` and `password`.
+// Translates the `x-shoal` keys that apply to a service with a domain: `check`, `www`, `sticky` and its guards.
 
+import { sameContent } from '../../../../cluster/canonical.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
 import { fieldsOf } from '../../../../cluster/objects/fields.ts';
 import {
@@ -12,12 +13,17 @@ import {
   siteCheckAnnotation,
   stickyAnnotation,
 } from '../../../../cluster/objects/network/site.ts';
-import { needsShoal, mayUseShoal } from './context.ts';
+import type { SiteOption } from '../../../../cluster/objects/network/site.ts';
+import { hashOf, lackOf, mayUse, mayUseShoal, metadataOf, needsShoal } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
-import { mainServiceOf } from './site-paths.ts';
+import { refuseForeignGuards } from './other-proxies.ts';
+import type { LabelRoute } from './label-routes.ts';
+import { checkWaysAround, guardsIn, signInPortsIn, storedOptions } from './site-options.ts';
+import { extensionOptionsOf, guardValueOf, labelOptionsOf } from './site-guards.ts';
+import { domainsOf, mainServiceOf } from './site-paths.ts';
 
-export const siteKeys = ['check', 'www', 'sticky', 'password'];
+export const siteKeys = ['check', 'www', 'sticky', 'password', 'allow', 'auth'];
 
 export interface TranslatedSite {
   /** The service's domains, plus the hosts that redirect to them. */
@@ -27,61 +33,128 @@ export interface TranslatedSite {
   readonly secrets: readonly Manifest[];
 }
 
-const stickyCookie = {
+export const stickyCookie = {
   [stickyAnnotation]: 'true',
   [`${stickyAnnotation}.httponly`]: 'true',
   [`${stickyAnnotation}.samesite`]: 'lax',
 };
 
-/**
- * Builds the hosts, annotations and password Secret for a service's domains. `isPublished` says whether the port behind
- * the domains is also published on the nodes.
- */
-export function siteOf(context: ServiceContext, domains: readonly string[], isPublished: boolean): TranslatedSite {
-  if (domains.length === 0) {
-    for (const key of siteKeys.filter((each) => valueOf(context, each, false) !== false))
-      context.refuse(`x-shoal.${key}`, 'it applies to a domain; add x-shoal.domain');
-    return { hosts: [], secrets: [] };
-  }
+/** The container's port behind a site. */
+export interface WebPort {
+  readonly webPort: number | undefined;
+  /** It is also published on the nodes. */
+  readonly isPublished: boolean;
+}
+
+/** Builds the hosts, annotations and Secrets for a service's domains. */
+export function siteOf(context: ServiceContext, domains: readonly string[], port: WebPort): TranslatedSite {
+  if (domains.length === 0) return siteWithoutDomain(context, port);
   const check = checkOf(context);
   const wwwHosts = wwwHostsOf(context, domains);
-  const secret = passwordSecretOf(context, isPublished);
+  const secret = passwordSecretOf(context, port.isPublished);
+  const options = optionsOf(context, port);
+  const stored = options.length === 0 ? undefined : storedOptions(context, options);
   return {
     hosts: [...new Set([...domains, ...wwwHosts])],
     ingressAnnotations: {
       ...(check !== undefined && { [siteCheckAnnotation]: check }),
       ...(wwwHosts.length > 0 && { [redirectWwwAnnotation]: 'true' }),
       ...(secret !== undefined && { [passwordAnnotation]: secret.metadata.name }),
+      ...stored?.annotations,
     },
     serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined,
-    secrets: secret === undefined ? [] : [secret],
+    secrets: [secret, stored?.secret].filter((each) => each !== undefined),
   };
 }
 
+/** The service may have routes from its labels, or get the requests that match no domain. */
+function siteWithoutDomain(context: ServiceContext, { webPort }: WebPort): TranslatedSite {
+  const isRouted = ownLabelRoutes(context).length > 0;
+  for (const key of siteKeys.filter((each) => valueOf(context, each, false) !== false))
+    if (key !== 'check' || !isRouted) context.refuse(`x-shoal.${key}`, 'it applies to a domain; add x-shoal.domain');
+  if (webPort !== undefined) refuseForeignGuards(context, false);
+  const [guard] = webPort === undefined || isRouted ? [] : guardsIn(context, labelOptionsOf(context, false));
+  if (guard !== undefined)
+    context.refuse(
+      'labels',
+      `port 80 would serve the site without its ${guard}; give it a domain, with x-shoal.domain or in its labels`,
+    );
+  return { hosts: [], secrets: [] };
+}
+
+/** The routes from labels that lead to this service. */
+export const ownLabelRoutes = ({ labelRoutes = [], name }: ServiceContext): LabelRoute[] =>
+  labelRoutes.filter(({ backend }) => backend.service === name);
+
 /** For a service that gets only some paths. The domain's other settings are those of its main service. */
-export function sharedSiteOf(
-  context: ServiceContext,
-  domains: readonly string[],
-  isPublished: boolean,
-): TranslatedSite {
-  for (const [name, service] of domains.map((domain) => mainServiceOf(context.project, domain) ?? [])) {
-    if (service === undefined) continue;
-    for (const key of ['check', 'www', 'password'].filter((each) => each in fieldsOf(context.service['x-shoal'])))
+export function sharedSiteOf(context: ServiceContext, domains: readonly string[], port: WebPort): TranslatedSite {
+  const mains = domains.map((domain) => mainServiceOf(context.project, domain)).filter((each) => each !== undefined);
+  const hasPassword = mains.every(([, service]) => guardValueOf({ service }, 'password') !== false);
+  const wanted = labelOptionsOf(context, hasPassword);
+  refuseForeignGuards(context, hasPassword);
+  for (const [name, service] of mains) {
+    for (const key of siteKeys.filter((each) => each !== 'sticky' && each in fieldsOf(context.service['x-shoal'])))
       context.refuse(`x-shoal.${key}`, `it applies to the whole domain; move it to ${name}`);
-    const gap =
-      valueOf({ ...context, service }, 'password', false) === false ? null : whyNotEnforced(context, isPublished);
-    if (gap !== null) context.refuse('x-shoal.path', `the password of ${name} can't be enforced here: ${gap}`);
+    const gap = whyNotEnforced(context, port.isPublished);
+    for (const [key, guard] of Object.entries(guardKeys))
+      if (gap !== null && guardValueOf({ service }, key) !== false)
+        context.refuse('x-shoal.path', `the ${guard} of ${name} can't be enforced here: ${gap}`);
+    const given = quietOptionsOf({ ...context, name, service });
+    checkWaysAround(context, given, port.webPort);
+    const [lost] = guardsIn(
+      context,
+      wanted.filter((option) => !given.some((each) => sameContent(each, option))),
+    );
+    if (lost !== undefined)
+      context.refuse(
+        'labels',
+        `a path has the guards of its whole domain, and ${name} lacks this ${lost}; remove x-shoal.domain from both, so that the labels' routes are served`,
+      );
   }
   return { hosts: [], serviceAnnotations: isOn(context, 'sticky') ? stickyCookie : undefined, secrets: [] };
 }
 
-/** Whether each of these domains has a password, which its main service sets. */
-export function hasPassword(context: ServiceContext, domains: readonly string[]): boolean {
-  const isSet = (domain: string): boolean => {
-    const [, service = context.service] = mainServiceOf(context.project, domain) ?? [];
-    return valueOf({ ...context, service }, 'password', false) !== false;
-  };
-  return domains.length > 0 && domains.every(isSet);
+const guardKeys = { password: 'password', allow: 'allowlist', auth: 'sign-in' };
+
+function optionsOf(context: ServiceContext, { webPort, isPublished }: WebPort): SiteOption[] {
+  const hasPassword = guardValueOf(context, 'password') !== false;
+  const ofLabels = labelOptionsOf(context, hasPassword);
+  refuseForeignGuards(context, hasPassword);
+  checkWaysAround(context, ofLabels, webPort);
+  const lack = mayUse(context.surroundings, 'site-options') ? null : lackOf('site-options');
+  const gap = lack ?? whyNotEnforced(context, isPublished);
+  for (const key of ['allow', 'auth'])
+    if (gap !== null && guardValueOf(context, key) !== false)
+      context.refuse(`x-shoal.${key}`, `it can't be enforced: ${gap}`);
+  const [guard] = guardsIn(context, ofLabels);
+  if (lack !== null && guard !== undefined) context.refuse('labels', `their ${guard} can't be enforced: ${lack}`);
+  return [...extensionOptionsOf(context), ...ofLabels];
+}
+
+/** The options of another service's site. What is wrong with them is reported when that service is translated. */
+function quietOptionsOf(given: ServiceContext): SiteOption[] {
+  const context = { ...given, refuse: () => undefined, warn: () => undefined };
+  return domainsOf(context.service).length === 0 ? [] : optionsOf(context, { webPort: undefined, isPublished: false });
+}
+
+/** The ports at which Traefik asks this service whether the visitors of the project's sites are signed in. */
+export function signInPortsOf(context: ServiceContext): number[] {
+  const { project, labelRoutes = [] } = context;
+  const options = [
+    ...labelRoutes.flatMap((route) => route.options),
+    ...Object.entries(project.services).flatMap(([name, service]) => quietOptionsOf({ ...context, name, service })),
+  ];
+  return [...new Set(signInPortsIn(options, context.name))];
+}
+
+/** An Ingress's backend: the service's Service with this suffix. */
+export function backendNamed(
+  context: ServiceContext,
+  suffix: string,
+): { service: { name: string; port: { name: string } } } {
+  const { namespace, name } = metadataOf(context, suffix);
+  // Traefik joins namespace, Service and port with dashes, so only the port can tell `a-b`/`c` from `a`/`b-c`.
+  return { service: { name, port: { name: `web-${hashOf([namespace, name])}x` } } };
 }
 
 /**
@@ -104,7 +177,7 @@ function isSupported(context: ServiceContext, key: string): boolean {
   return false;
 }
 
-function checkOf(context: ServiceContext): string | undefined {
+export function checkOf(context: ServiceContext): string | undefined {
   const value = valueOf(context, 'check', true);
   if (value === true) return undefined;
   if (value === false) return mayUseShoal(context.surroundings) ? checkOff : undefined;

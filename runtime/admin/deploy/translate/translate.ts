@@ -1,6 +1,7 @@
 // Translates a Compose project into Kubernetes objects. It touches neither the cluster nor the disk.
 
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { isFromLabels } from '../../../../cluster/objects/network/site.ts';
 import { withInputsNamed } from './inputs.ts';
 import { claimOf } from './claims.ts';
 import { managedByLabel, manager, objectName, serviceLabel } from './context.ts';
@@ -11,6 +12,7 @@ import { nfsExportOf, nfsVolumeOf } from './nfs.ts';
 import { pathFrom } from './paths.ts';
 import { withNotedLimits } from './process-limits.ts';
 import type { Project } from './project.ts';
+import { labelRoutesOf } from './label-routes.ts';
 import { withClaims } from './volumes.ts';
 import { unitsOf } from './workload.ts';
 import type { Unit } from './workload.ts';
@@ -75,9 +77,15 @@ export function translate(given: Project, surroundings: Surroundings): Translati
   const claims = volumes.flatMap(
     (volume) => claimOf(project, volume, surroundings, findingsAt(`volumes.${volume}`)) ?? [],
   );
-  const apart = services.flatMap(([name, service]) =>
-    unitsOf({ project, surroundings, name, service, ...findingsAt(`services.${name}`) }, claims),
-  );
+  const contexts = services.map(([name, service]) => ({
+    project,
+    surroundings,
+    name,
+    service,
+    ...findingsAt(`services.${name}`),
+  }));
+  const labelRoutes = labelRoutesOf(contexts);
+  const apart = contexts.flatMap((context) => unitsOf({ ...context, labelRoutes }, claims));
   const { original } = surroundings;
   if (original?.isGone === false)
     findingsAt('').warn(
@@ -161,7 +169,9 @@ function checkSpelling(names: readonly string[], findings: Findings): void {
 function checkClashes(plan: Plan, findings: Findings): void {
   const owners = new Map<string, Manifest>();
   for (const object of objectsOf(plan)) {
-    for (const thing of [`the name ${object.metadata.name} for its ${object.kind}`, ...addressesTakenBy(object)]) {
+    // Routers may share a domain, and have been checked by their paths.
+    const addresses = isFromLabels(object) ? [] : addressesTakenBy(object);
+    for (const thing of [`the name ${object.metadata.name} for its ${object.kind}`, ...addresses]) {
       const other = owners.get(thing);
       if (other === undefined) owners.set(thing, object);
       else findings.refuse(originOf(object), `needs ${thing}, as ${originOf(other)} does; change one of them`);

@@ -135,7 +135,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     deploy.restart_policy === undefined ? (service.restart ?? 'no') : (deploy.restart_policy.condition ?? 'any');
   const finishes = isForShoal && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
   const reach = reachOf(context),
-    isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0);
+    isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0 || reach.routed !== undefined);
   warnOfUnusedValues(context, isOneOff);
   const tcpPorts = reach.ports.flatMap((each) => (each.protocol === 'TCP' ? each.port : []));
   const [port, ...otherPorts] = reach.webPort === undefined ? tcpPorts : [reach.webPort];
@@ -212,7 +212,13 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
             template,
           },
         },
-    secrets: [...objects, ...mounted.objects, ...reach.site.secrets, ...inputsSecretsOf(context)],
+    secrets: [
+      ...objects,
+      ...mounted.objects,
+      ...reach.site.secrets,
+      ...(reach.routed?.secrets ?? []),
+      ...inputsSecretsOf(context),
+    ],
     network: networkObjectsOf(context, reach),
     after: Object.entries(service.depends_on ?? {})
       .filter(([name]) => name in project.services)
@@ -308,8 +314,8 @@ function annotationsOf(context: ServiceContext): object | undefined {
   const all = Object.entries({ ...context.service.labels, ...context.service.annotations });
   const isForProxy = (name: string): boolean => /^(traefik\.|caddy(\.|_|$))/.test(name);
   const isValid = (name: string): boolean => /^([a-z\d][a-z\d.-]*\/)?[a-z\d]([\w.-]{0,61}[a-z\d])?$/i.test(name);
-  if (all.some(([name]) => isForProxy(name)))
-    context.warn('labels', 'no proxy reads these; give the service a domain with x-shoal');
+  if (Object.keys(context.service.deploy?.labels ?? {}).some((name) => !isForProxy(name)))
+    context.warn('deploy.labels', "ignored, except for Traefik's: the cluster has no such setting");
   for (const [name] of all)
     if (!isValid(name) && !isForProxy(name)) context.warn('labels', `ignored: "${name}" is not valid as an annotation`);
   return unlessEmpty(Object.fromEntries(all.filter(([name]) => isValid(name))));

@@ -1,6 +1,7 @@
 // The routes that `shoal deploy` and `shoal ingress` read: what the cluster offers, its domains, and their pages.
 
 import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
+import { sharedGuardsOf } from '../../../../core/site-options.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
 import { whoMayList } from '../callers.ts';
@@ -24,6 +25,7 @@ export const siteRoutes: readonly Route[] = [
     handle: reading(({ core, params, request }) =>
       json({
         ...deployFactsOf(core.state, params.namespace),
+        sharedMiddlewares: sharedGuardsOf(core.state),
         user: request.user?.name,
         isolation: isolationOf(core.state, params.namespace),
         scheduleHold: scheduleHold(core.state, params.namespace, core.ports.clock.wallMs()) ?? undefined,

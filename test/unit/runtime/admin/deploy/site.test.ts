@@ -53,47 +53,4 @@ test("a site password that can't be enforced is refused", () => {
   assert.match(translated({ password, domain: [], port: undefined }).refused, 'add x-shoal.domain');
 });
 
-test("a service isn't served without a guard that its labels ask for", () => {
-  const router = 'traefik.http.routers.web';
-  const middleware = 'traefik.http.middlewares';
-  const login = { [`${router}.middlewares`]: 'login@docker', [`${middleware}.login.BasicAuth.users`]: 'ada:hash' };
-  const guarded = [
-    login,
-    { [`${router}.middlewares`]: 'lan', [`${middleware}.lan.ipallowlist.sourcerange`]: '192.168.1.0/24' },
-    { [`${router}.middlewares`]: 'authelia@file' },
-    { [`${router}.middlewares`]: 'all', [`${middleware}.all.chain.middlewares`]: 'all' },
-    { ...login, [`${router}.middlewares`]: 'all', [`${middleware}.all.chain.middlewares`]: 'login' },
-    { [`${router}.entryPoints`]: 'vpn' },
-    { [`${router}.rule`]: 'Host(`example.com`) && ClientIP(`10.0.0.0/8`)' },
-    { [`${router}.rule`]: 'Host(`example.com`) && !PathPrefix(`/admin`)' },
-    { [`${router}.tls.options`]: 'mutual@file' },
-    { 'traefik.frontend.auth.basic.users': 'ada:hash' },
-    { 'caddy_0.1_basic_auth.ada': 'hash' },
-    { 'caddy.@outside': 'not remote_ip private_ranges' },
-    { 'caddy.@admin.path': '/admin*', 'caddy.respond': '@admin 403' },
-    { 'caddy.abort': '/admin*' },
-  ];
-  for (const labels of guarded)
-    for (const service of [{ labels }, { deploy: { labels } }]) {
-      const { refused } = translated({}, service);
-      assert.match(refused, "Shoal's ingress would serve the site without it", JSON.stringify(labels));
-      assert.not.match(refused, 'hash');
-    }
-  const onPort80 = { labels: login, ports: [{ target: 80, published: '80' }] };
-  const noDomain = { domain: undefined, port: undefined };
-  assert.match(translated(noDomain, onPort80, { ingressHasPort80: true }).refused, 'the middleware login@docker');
-
-  const open = {
-    [`${router}.rule`]: 'Host(`example.com`)',
-    [`${router}.entrypoints`]: 'web, websecure',
-    [`${router}.middlewares`]: 'zip',
-    [`${middleware}.zip.compress`]: 'true',
-  };
-  assert.is(translated({}, { labels: open }).refused, '');
-  assert.is(translated({}, { labels: { ...login, 'traefik.enable': 'false' } }).refused, '');
-  assert.is(translated({ password: 'ada:sesame' }, { labels: login }).refused, '');
-  assert.match(translated({ password: 'ada:sesame' }, { labels: guarded[1] }).refused, 'the middleware lan');
-  assert.is(translated(noDomain, { labels: login }).refused, '');
-});
-
 test.run();
