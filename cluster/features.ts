@@ -15,7 +15,7 @@ export interface Gate {
 export const features = {
   'closed-projects': {
     level: 12,
-    help: 'A deployment [closes its project](../guides/isolation.md#network) to the others, and a grant no longer lists namespaces and volumes.',
+    help: 'A deployment [closes its project](../guides/isolation.md#network) to the others.',
   },
   'deleted-volumes': {
     level: 12,

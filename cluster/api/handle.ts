@@ -44,6 +44,7 @@ import { podStreams } from './verbs/streams.ts';
 import { bind, finalize, scale } from './verbs/subresources.ts';
 import { patchObject, updateObject } from './verbs/update.ts';
 import { measuredObjects } from './verbs/usage.ts';
+import { withinGrant } from './access/observers.ts';
 import { watchObjects } from './verbs/watching.ts';
 import type { ResourceRoute, Writing } from './model/writing.ts';
 import { kubeletPortPage } from './verbs/kubelet-pages.ts';
@@ -267,10 +268,15 @@ function* toResource(writing: Writing): Passes<Answer> {
   }
 }
 
+function read(asked: Writing, once: (writing: Writing) => Answer): Answer {
+  const writing = withinGrant(asked);
+  if (isProblem(writing)) return writing;
+  return isWatch(writing.query) ? watchObjects(writing) : once(writing);
+}
+
 function* toCollection(writing: Writing, { resource }: ResourceRoute): Passes<Answer> {
   switch (writing.request.method) {
-    case 'GET': case 'HEAD':
-      return isWatch(writing.query) ? watchObjects(writing) : pastExpiredRevision(writing, listObjects(writing));
+    case 'GET': case 'HEAD': return read(writing, (asked) => pastExpiredRevision(asked, listObjects(asked)));
     case 'POST': return resource.kind === 'Binding' ? bind(writing) : yield* createObject(writing);
     case 'DELETE':
       // There is no such thing over all namespaces: who forgot to name one would lose them all.
@@ -282,7 +288,7 @@ function* toCollection(writing: Writing, { resource }: ResourceRoute): Passes<An
 
 function* toObject(writing: Writing): Passes<Answer> {
   switch (writing.request.method) {
-    case 'GET': case 'HEAD': return isWatch(writing.query) ? watchObjects(writing) : getObject(writing);
+    case 'GET': case 'HEAD': return read(writing, getObject);
     case 'PUT': return yield* updateObject(writing);
     case 'PATCH': return isApply(writing) ? yield* applyObject(writing) : yield* patchObject(writing);
     case 'DELETE': return deleteObject(writing);

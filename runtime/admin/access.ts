@@ -9,6 +9,7 @@ import {
   grantKeyAnnotation,
   grantsNamespace as home,
   grantsPath,
+  observerRoleName,
   otherAddress,
   isConfined,
   isUnconfinedGrant,
@@ -72,9 +73,9 @@ const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' },
   namespaceNamed = (name: string) => ({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
   accountOf = (name: string) => ({ ...accounts, metadata: { name, namespace: home, labels: { [personLabel]: name } } });
 
-/** What `shoal status`, `shoal volume` and the dashboard need beyond a role in a namespace. */
+/** What `shoal status`, `shoal volume` and the dashboard need beyond a role in a namespace. The API shows no other project by it. */
 const observer = {
-  ...clusterRole('shoal:observer'),
+  ...clusterRole(observerRoleName),
   rules: [
     { apiGroups: [''], resources: ['namespaces', 'nodes', 'persistentvolumes'] },
     { apiGroups: ['storage.k8s.io'], resources: ['storageclasses'] },

@@ -49,6 +49,14 @@ export function authorize(attributes: Attributes, user: UserInfo, state: State):
   return { allowed: false, reason: reasons.filter((each) => each !== '').join(', ') };
 }
 
+/** Whether no binding allows this but those of one ClusterRole. */
+export function isAllowedOnlyBy(role: string, attributes: Attributes, user: UserInfo, state: State): boolean {
+  if (user.groups.includes(mastersGroup)) return false;
+  return !grantsOf(user, isOfResource(attributes) ? attributes.namespace : '', state).some((granted) =>
+    typeof granted !== 'string' && granted.binding.roleRef.name !== role
+      && granted.rules.some((rule) => ruleAllows(rule, attributes)));
+}
+
 /** All rules that apply to the user in a namespace (empty: cluster-wide), and what of them was not found. */
 export function rulesFor(user: UserInfo, namespace: string, state: State): {
   readonly rules: readonly PolicyRule[]; readonly error: string;

@@ -50,7 +50,10 @@ export function checkDomains(write: Admission): Problem | null {
   // Unlike sharing, a clash is never meant. Other controllers may not have it.
   if (clash !== null && servedIngresses(state).length > 0) return denied(write, clash);
   const overlap = addedOverlap(state, object, old);
-  if (overlap !== undefined) write.warnings.push(`${belongs(overlap)}, and this Ingress now shares it`);
+  if (overlap !== undefined)
+    write.warnings.push(
+      `the domain ${overlap.domain} belongs to namespace ${overlap.owner}, and this Ingress now shares it`,
+    );
   if (clash !== null) write.warnings.push(clash);
   return null;
 }
@@ -64,7 +67,8 @@ function isAdministrator({ writing: { request, state } }: Admission): boolean {
   );
 }
 
-const belongs = ({ domain, owner }: Overlap): string => `the domain ${domain} belongs to namespace ${owner}`;
+/** For a user who may not know the owner. */
+const belongs = ({ domain }: Overlap): string => `the domain ${domain} belongs to another namespace`;
 
 function added(of: (ingress: KubeObject) => readonly string[], object: KubeObject, old: KubeObject | null): string[] {
   const before = new Set(old === null ? [] : of(old));

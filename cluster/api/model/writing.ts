@@ -2,6 +2,7 @@
 
 import type { ResourceName } from '../../ids.ts';
 import type { Resource } from './resource.ts';
+import type { KubeObject } from '../../objects/types.ts';
 import type { State } from '../../state/state.ts';
 import type { Query } from './query.ts';
 import type { ApiContext, ApiRequest } from '../../protocol/request.ts';
@@ -28,6 +29,8 @@ export interface Writing {
   readonly context: ApiContext;
   /** Annotations of the audit event; whoever has a say in the write adds to them. */
   readonly audit: Map<string, string>;
+  /** Set if this user's lists and watches have only some of the objects. */
+  readonly shows?: (object: KubeObject) => boolean;
 }
 
 export interface Form {

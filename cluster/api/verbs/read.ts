@@ -58,6 +58,12 @@ export function filterOf(query: Query, resource: Resource): Filter | Problem {
     && fields.value.every((term) => fits(viewOf(resource, object), term));
 }
 
+/** What the selectors let through of the objects that the user may see. */
+export function shownBy({ query, route, shows }: Writing): Filter | Problem {
+  const selected = filterOf(query, route.resource);
+  return shows === undefined || isProblem(selected) ? selected : (object) => selected(object) && shows(object);
+}
+
 /** What every object has that these selectors let through, if they name such a thing. */
 export function onlyOf(query: Query, resource: Resource): Only | null {
   const fields = parseFieldSelector(query.get('fieldSelector') ?? '');
@@ -103,7 +109,7 @@ interface Page {
 
 export function listObjects(writing: Writing): ApiResponse | Problem {
   const { route, state, query, form, context } = writing;
-  const filter = filterOf(query, route.resource);
+  const filter = shownBy(writing);
   if (isProblem(filter)) return filter;
   const limit = wholeNumber(query, 'limit');
   if (isProblem(limit)) return limit;

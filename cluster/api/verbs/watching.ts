@@ -12,7 +12,7 @@ import { apiVersionOf, columnsText, objectText, tableText } from '../output/outp
 import { flag, wholeNumber } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { followNodeLeases, withNodeLeases } from './nodelease.ts';
-import { filterOf, invalidListOption, onlyField, onlyOf, prefixOf } from './read.ts';
+import { invalidListOption, onlyField, onlyOf, prefixOf, shownBy } from './read.ts';
 import type { Filter } from './read.ts';
 import type { ApiResult, Slices, WatchRequest } from '../../protocol/request.ts';
 import type { Resource } from '../model/resource.ts';
@@ -30,7 +30,7 @@ const selectors = ['labelSelector', 'fieldSelector'] as const;
 export function watchObjects(writing: Writing): ApiResult | Problem {
   const { route, state, query, form, context } = writing;
   const { resource, resourceName, namespace, name } = route;
-  const selected = filterOf(query, resource);
+  const selected = shownBy(writing);
   if (isProblem(selected)) return selected;
   const wanted = wholeNumber(query, 'resourceVersion'), seconds = wholeNumber(query, 'timeoutSeconds');
   if (isProblem(wanted)) return wanted;
@@ -65,7 +65,8 @@ export function watchObjects(writing: Writing): ApiResult | Problem {
       from, initial, prefix: prefixOf(route), of: resource, ...opensLater ? { opening } : {},
       only: name === '' ? onlyOf(query, resource) : onlyField('metadata.name', name, resource),
       same: JSON.stringify(
-        [namespace, name, form.as, form.include, ...selectors.map((one) => query.get(one))]),
+        [namespace, name, form.as, form.include, ...selectors.map((one) => query.get(one)),
+          writing.shows && writing.request.user?.name]),
       timeoutMs: Math.min(timeoutMs, limits.watchTimeoutMsMax),
       encode: (change, nowWallMs = context.nowWallMs) => encode(change, filter, line, nowWallMs),
       // A client that knows a newer revision than this peer must not be sent back.

@@ -20,6 +20,11 @@ export const otherAddress = 'other';
 
 export const userNameOf = (person: string): string => `system:serviceaccount:${grantsNamespace}:${person}`;
 
+export const isGrantUser = (name: string): boolean => name.startsWith(userNameOf(''));
+
+/** Every grant has this ClusterRole too, for what its commands read outside its namespaces. */
+export const observerRoleName = 'shoal:observer';
+
 /** On a Namespace. The value is its name when it was confined, so that a restored copy can run the original's images. */
 export const confinedLabel = 'shoal.dev/confined';
 export const enforceLabel = 'pod-security.kubernetes.io/enforce';

@@ -64,8 +64,8 @@ test("no route of the ingress leads a colleague to another namespace's domain", 
   const own = rule('dev.example.com'),
     matcher = { 'traefik.ingress.kubernetes.io/router.pathMatcher': 'Path(`/`) || PathPrefix' };
   for (const [pattern, object] of [
-    [/shop.example.com belongs to namespace prod/, site('shop.example.com', '/login')],
-    [/belongs to namespace prod/, ingress('a', { rules: [own], tls: [{ hosts: ['shop.example.com'] }] })],
+    [/shop.example.com belongs to another namespace/, site('shop.example.com', '/login')],
+    [/belongs to another namespace/, ingress('a', { rules: [own], tls: [{ hosts: ['shop.example.com'] }] })],
     [/\*.tenants.example.com belongs to/, site('one.tenants.example.com')],
     [/may use the wildcard/, site('*.example.com')],
     [/may use the wildcard/, ingress('a', { rules: [own], tls: [{ hosts: ['*.example.org'] }] })],
@@ -100,11 +100,11 @@ test('a domain outlives its Ingress, and is free once it is released or its name
     scene.pass(500);
   };
   moveOut('prod');
-  refuses(/belongs to namespace prod/, 'POST', ingresses('dev'), site('shop.example.com'));
+  refuses(/belongs to another namespace/, 'POST', ingresses('dev'), site('shop.example.com'));
   moveOut('prod');
   accepted(call('PATCH', '/api/v1/namespaces/prod', { metadata: { annotations: { 'shoal.dev/domains': '' } } }), 200);
   moveOut('dev');
-  refuses(/belongs to namespace dev/, 'POST', ingresses('prod'), site('shop.example.com'));
+  refuses(/belongs to another namespace/, 'POST', ingresses('prod'), site('shop.example.com'));
   accepted(call('DELETE', '/api/v1/namespaces/dev'), 200);
   scene.pass(10_000);
   moveOut('prod');

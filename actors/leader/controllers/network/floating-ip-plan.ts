@@ -21,6 +21,7 @@ import {
 } from '../../../../cluster/state/network/floating-ips.ts';
 import { networkSettingsName } from '../../../../cluster/state/network/network-settings.ts';
 import { get } from '../../../../cluster/state/query.ts';
+import { rivalName } from '../../../../cluster/state/network/rival-names.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { haveOneKey, requestOf, sharingObstacle } from './address-requests.ts';
 import { balancedServices, exposedServices, ingressOf } from './balanced-services.ts';
@@ -88,7 +89,6 @@ interface Pool extends Record<'recorded' | 'published' | 'requested' | 'next', C
 
 const granted = (ip: string | undefined): Choice | undefined => (ip === undefined ? undefined : { ip, refusal: null });
 const refused = (reason: string, message: string): Choice => ({ ip: null, refusal: { reason, message } });
-const nameOf = ({ metadata }: Service): string => `Service ${metadata.namespace}/${metadata.name}`;
 
 function createPool(
   state: State,
@@ -115,7 +115,7 @@ function createPool(
   function rivalFor(service: Service, ip: string): string | undefined {
     for (const user of users.get(ip) ?? []) {
       const obstacle = sharingObstacle(service, user, ip);
-      if (obstacle !== null) return `${nameOf(user)}, ${obstacle}`;
+      if (obstacle !== null) return `${rivalName(state, service, 'Service', user)}, ${obstacle}`;
     }
     return reservedFor(ip);
   }

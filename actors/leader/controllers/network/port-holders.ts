@@ -10,6 +10,7 @@ import {
 import type { Claim } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Pod, Service } from '../../../../cluster/objects/types.ts';
 import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
+import { rivalName } from '../../../../cluster/state/network/rival-names.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
@@ -41,7 +42,7 @@ export function portHolders(state: State, services: readonly Service[], each: Pe
   function rivalOf(service: Service, place: string): string | undefined {
     const holder = holders.get(place);
     if (holder === service) return undefined;
-    if (holder !== undefined) return `Service ${holder.metadata.namespace}/${holder.metadata.name}`;
+    if (holder !== undefined) return rivalName(state, service, 'Service', holder);
     // A DaemonSet may have such a pod on every node, so this waits until a Service asks for a port that it doesn't have yet.
     hostPorts ??= Map.groupBy(
       podsWithHostPorts(state)
@@ -52,7 +53,7 @@ export function portHolders(state: State, services: readonly Service[], each: Pe
       ({ port }) => placeOf({ ip: '', port }),
     );
     const rival = hostPorts.get(place)?.find(({ pod }) => pod.metadata.namespace !== service.metadata.namespace)?.pod;
-    return rival && `a host port of pod ${rival.metadata.namespace}/${rival.metadata.name}`;
+    return rival && `a host port of ${rivalName(state, service, 'pod', rival)}`;
   }
 
   return {

@@ -17,7 +17,7 @@ export const clusterRoutes: readonly Route[] = [
     method: 'GET',
     path: '/shoal/v1/status',
     callers: whoMayList('nodes', 'pods'),
-    summary: 'Returns what `shoal status -o json` prints, without the applications that the caller may not list.',
+    summary: 'Returns what `shoal status -o json` prints, without the projects whose pods the caller may not list.',
     readsStatus: true,
     handle: ({ core, hooks, request, respond }) => respond(json(statusFor(core.state, request.user, hooks.status()))),
   },

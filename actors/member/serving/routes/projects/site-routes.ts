@@ -5,14 +5,15 @@ import { sharedGuardsOf } from '../../../../core/site-options.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
 import { whoMayList } from '../callers.ts';
+import { statusFor } from '../cluster/observers.ts';
 import { isolationOf } from './closing-routes.ts';
 import { json } from '../decisions.ts';
 import { reading } from '../route.ts';
 import type { Route } from '../route.ts';
 import { scheduleHold } from '../../../../../cluster/state/backups/schedule-hold.ts';
 
-const listDomains = reading(({ hooks, params: { namespace } }) => {
-  const { domains = [] } = hooks.status();
+const listDomains = reading(({ core, hooks, request, params: { namespace } }) => {
+  const { domains = [] } = statusFor(core.state, request.user, hooks.status());
   return json({ items: domains.filter(({ namespaces }) => namespace === '' || namespaces.includes(namespace)) });
 });
 

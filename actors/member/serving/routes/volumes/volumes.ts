@@ -36,6 +36,7 @@ import { workersIn } from '../../../../../cluster/state/nodes/workers.ts';
 import { uuid } from '../../../../core/core.ts';
 import type { Core } from '../../../../core/core.ts';
 import { administrators, isAdministrator, whoMayList } from '../callers.ts';
+import { volumesFor } from '../cluster/observers.ts';
 import { json } from '../decisions.ts';
 import type { Decision } from '../decisions.ts';
 import { allowSwitch, openClaims, planGroup } from './group-restores.ts';
@@ -55,9 +56,9 @@ export const volumeRoutes: readonly Route[] = [
     method: 'GET',
     path: volumesPath,
     callers: whoMayList('persistentvolumes', 'persistentvolumeclaims'),
-    summary: 'Lists the volumes, their tasks, their leftover files and the deleted volumes.',
-    handle: deciding((state, { core, hooks }) => ({
-      response: json(listVolumes(state, hooks.members(), core.ports.clock.wallMs())),
+    summary: 'Lists the volumes, their tasks, their leftover files and the deleted volumes. A grant gets only its own.',
+    handle: deciding((state, { core, hooks, request }) => ({
+      response: json(volumesFor(state, request.user, listVolumes(state, hooks.members(), core.ports.clock.wallMs()))),
     })),
   },
   {
