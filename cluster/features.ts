@@ -21,6 +21,10 @@ export const features = {
     level: 12,
     help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',
   },
+  'hidden-values': {
+    level: 12,
+    help: "Variables' values in health checks and hooks [go into the service's Secret](deploying.md#variables-and-secrets).",
+  },
   'private-ports': {
     level: 12,
     help: '[Published ports that admit only private networks](deploying.md#who-may-connect), and load balancers without node ports.',

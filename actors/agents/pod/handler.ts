@@ -5,12 +5,19 @@ import type { EventObject } from 'xstate';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Handler } from '../../../cluster/objects/lifecycle-types.ts';
 import { readyPortsOf } from '../../../cluster/objects/records/projects/compose-annotations.ts';
+import {
+  refersToHidden,
+  withHiddenValues,
+  withoutHiddenValues,
+} from '../../../cluster/objects/records/projects/hidden-values.ts';
+import type { HiddenVariables } from '../../../cluster/objects/records/projects/hidden-values.ts';
 import { composeServiceOf } from '../../../cluster/objects/records/projects/project-runs.ts';
 import type { Container } from '../../../cluster/objects/types.ts';
 import type { ProbeAction, ProbeResult } from '../../../cluster/ports/probes.ts';
 import { containerNamed, currentSandbox, newest } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
 import { expand } from './env.ts';
+import { hiddenVariablesOf } from './hidden-variables.ts';
 
 export interface HandlerEvent {
   readonly type: `handler.${ProbeResult['outcome']}`;
@@ -51,7 +58,11 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
     return replyAfter(sleepMs, slept);
   }
 
-  const action = actionOf(handler, containerNamed(deps.facts.pod, name), podIP, timeoutMs === null);
+  const container = containerNamed(deps.facts.pod, name);
+  const hidden = refersToHidden(handler.exec?.command)
+    ? hiddenVariablesOf(container, (secret) => deps.lookup.secret(deps.facts.pod.metadata.namespace ?? '', secret))
+    : {};
+  const action = actionOf(handler, container, podIP, timeoutMs === null, hidden);
   if ('error' in action) return replyAfter(0, { outcome: 'unknown', message: action.error });
   const { pod } = deps.facts,
     [first] = pod.spec.containers;
@@ -68,7 +79,7 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
     deps.probe(call, (result) => {
       const port = result.outcome === 'failure' ? otherPorts.shift() : undefined;
       if (port !== undefined && next.type === 'tcp') attempt({ ...next, port });
-      else reply(result);
+      else reply({ ...result, message: withoutHiddenValues(result.message, hidden) });
     });
   }
   attempt(action);
@@ -92,11 +103,13 @@ export function actionOf(
   container: Container,
   podIP: string,
   isHook: boolean,
+  hidden: HiddenVariables = {},
 ): ProbeAction | { readonly error: string } {
   if (exec !== undefined) {
     // Release 0.1.0 stored empty hooks.
     if (!exec.command?.length) return { error: 'exec has no command' };
-    return { type: 'exec', command: isHook ? exec.command : expandLiterals(exec.command, container) };
+    const command = isHook ? withHiddenValues(exec.command, hidden) : expandLiterals(exec.command, container, hidden);
+    return { type: 'exec', command };
   }
   if (isHook && httpGet === undefined) return { error: 'a hook must use exec, httpGet or sleep' };
   const wanted = (httpGet ?? tcpSocket ?? grpc)?.port;
@@ -118,8 +131,8 @@ export function actionOf(
   };
 }
 
-/** As in Kubernetes, `$(NAME)` in a probe's command sees only the values written in the spec. */
-function expandLiterals(command: readonly string[], { env = [] }: Container): string[] {
-  const values = new Map(env.map(({ name, value = '' }) => [name, value]));
+/** As in Kubernetes, `$(NAME)` in a probe's command sees only the values written in the spec. It also sees hidden ones. */
+function expandLiterals(command: readonly string[], { env = [] }: Container, hidden: HiddenVariables): string[] {
+  const values = new Map([...Object.entries(hidden), ...env.map(({ name, value = '' }) => [name, value] as const)]);
   return command.map((word) => expand(word, (name) => values.get(name)));
 }

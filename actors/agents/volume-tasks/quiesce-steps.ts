@@ -1,10 +1,18 @@
 // The calls of a quiesce task. Each reports what went wrong; quiesce-machine.ts decides what follows.
 
+import { objectKey } from '../../../cluster/ids.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { goDuration } from '../../../cluster/objects/values/time.ts';
 import type { BackupHook, QuiesceTask } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { resources } from '../../../cluster/objects/objects.ts';
+import { withHiddenValues, withoutHiddenValues } from '../../../cluster/objects/records/projects/hidden-values.ts';
+import type { HiddenVariables } from '../../../cluster/objects/records/projects/hidden-values.ts';
+import type { Pod, Secret } from '../../../cluster/objects/types.ts';
+import { get } from '../../../cluster/state/query.ts';
+import type { State } from '../../../cluster/state/state.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { hiddenVariablesOf } from '../pod/hidden-variables.ts';
 
 export interface Outcome {
   readonly failures: readonly string[];
@@ -35,7 +43,7 @@ export function runHooks(services: PeerServices, task: QuiesceTask, when: Backup
 
 function runHook(services: PeerServices, hook: BackupHook, done: (failure: string | null) => void): void {
   const { host } = services;
-  const { command, timeoutMs } = hook;
+  const { timeoutMs } = hook;
   services.runtime({ call: 'list' }, (result) => {
     if (!result.ok) return done(result.failure.message);
     const container = result.list?.containers.find(
@@ -43,12 +51,30 @@ function runHook(services: PeerServices, hook: BackupHook, done: (failure: strin
     );
     if (container === undefined) return done(`its container ${hook.container} is not running`);
     if (host?.ports.probes === undefined) return done("this node can't run commands in containers");
+    const hidden = hiddenVariablesIn(services.state(), container.pod, hook.container);
+    const command = withHiddenValues(hook.command, hidden);
     const op = host.expect('probes', timeoutMs + probeLimits.replySlackMs, (reply) =>
-      done(reply?.outcome === 'success' ? null : (reply?.message ?? 'the container runtime did not answer')),
+      done(
+        reply?.outcome === 'success'
+          ? null
+          : withoutHiddenValues(reply?.message ?? 'the container runtime did not answer', hidden),
+      ),
     );
     const { id, sandbox } = container;
     host.ports.probes.run(op, { container: id, sandbox, podIP: '', action: { type: 'exec', command }, timeoutMs });
   });
+}
+
+function hiddenVariablesIn(
+  state: State,
+  pod: { readonly namespace: string; readonly name: string },
+  container: string,
+): HiddenVariables {
+  const containers = get<Pod>(state, objectKey(resources.pods, pod.namespace, pod.name))?.spec.containers;
+  return hiddenVariablesOf(
+    containers?.find(({ name }) => name === container),
+    (name) => get<Secret>(state, objectKey(resources.secrets, pod.namespace, name)),
+  );
 }
 
 export function syncVolume({ host }: PeerServices, volume: string | null, done: Done): void {

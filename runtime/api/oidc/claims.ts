@@ -1,4 +1,4 @@
-// Turns the claims of a verified ID token into a Kubernetes user, by kube-apiserver's rules.
+// Turns the claims of a verified ID token into a Kubernetes user, by kube-apiserver's rules, without `system:` names.
 
 import type { UserInfo } from '../../../cluster/protocol/request.ts';
 import type { OidcSettings } from './settings.ts';
@@ -18,15 +18,21 @@ export function userOf(claims: Claims, settings: OidcSettings): UserInfo {
     if (own(claims, claim) !== value) throw new Error(`the claim "${claim}" does not have the required value`);
   }
   const prefix = settings.usernamePrefix ?? (usernameClaim === 'email' ? '' : `${issuerUrl}#`);
+  const fullName = prefix === '-' ? name : prefix + name;
+  if (isReserved(fullName)) throw new Error('user names that begin with "system:" are reserved for the cluster');
+  const groups = groupsOf(claims, settings.groupsClaim).map((group) => groupsPrefix + group);
   const id = own(claims, 'jti');
   return {
-    name: prefix === '-' ? name : prefix + name,
-    groups: [...groupsOf(claims, settings.groupsClaim).map((group) => groupsPrefix + group), 'system:authenticated'],
+    name: fullName,
+    groups: [...groups.filter((group) => !isReserved(group)), 'system:authenticated'],
     ...(typeof id === 'string' && id !== ''
       ? { extra: { 'authentication.kubernetes.io/credential-id': [`JTI=${id}`] } }
       : {}),
   };
 }
+
+/** Whoever can name a group or a user at the provider would otherwise be an administrator, a node or a ServiceAccount. */
+const isReserved = (name: string): boolean => name.startsWith('system:');
 
 /** What a token's `iss` may be. Google's may lack the scheme. */
 export const issuerNames = (url: string): string[] =>

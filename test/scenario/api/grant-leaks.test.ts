@@ -20,7 +20,7 @@ const volumes = [{ type: 'volume', source: `${canary}-orders`, target: '/data', 
 const otherFile = {
   name: other,
   services: {
-    [`${canary}-web`]: site(`${canary}.example.com`, { ports: [{ target: 81, published: '8081' }] }),
+    [`${canary}-web`]: site(`${canary}.example.com`, { ports: [{ target: 80, published: '8081' }] }),
     [`${canary}-db`]: { image: `shop/${canary}:1`, expose: ['5432'], volumes },
   },
   volumes: { [`${canary}-orders`]: { name: `${other}_orders` } },

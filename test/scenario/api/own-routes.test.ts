@@ -73,8 +73,8 @@ const requests = [
     'GET memory/NAMESPACE',
     'GET memory/NAMESPACE/shortages',
     'GET deploy/NAMESPACE',
-    ...inBothNamespaces('GET deploy/NAMESPACE/neighbours'),
-    ...inBothNamespaces('PUT deploy/NAMESPACE/networks'),
+    'GET deploy/NAMESPACE/neighbours',
+    'PUT deploy/NAMESPACE/networks',
     'GET kept-volumes/NAMESPACE',
     'GET points/NAMESPACE',
     ...[

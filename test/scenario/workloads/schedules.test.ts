@@ -188,12 +188,11 @@ needingCompose(test)("a rollback gives a scheduled command today's stored values
   const file = shopFile.replace('      domain:', (line) => `      ${schedule}\n${line}`);
   return withTeamShop({ file, variables: { SIGNING_KEY: 'first-key' } }, async (shop) => {
     await shop.succeeds('compose env set SIGNING_KEY=second-key');
-    assert.match(await shop.succeeds('deploy --dry-run'), /schedule: the role view can read the value of SIGNING_KEY/);
     await shop.succeeds('deploy');
     await shop.succeeds('deploy --rollback');
     const [{ command, envFrom }] = podOf(cronJob(shop)).containers;
-    assert.equal(command, ['/bin/sh', '-c', 'send second-key $DATABASE $$(date)']);
-    assert.is(shop.secret(envFrom[0].secretRef.name).SIGNING_KEY, 'second-key');
+    assert.equal(command, ['/bin/sh', '-c', 'send $(SHOAL_VAR_SIGNING_KEY) $$DATABASE $$(date)']);
+    assert.is(shop.secret(envFrom[0].secretRef.name).SHOAL_VAR_SIGNING_KEY, 'second-key');
   });
 });
 

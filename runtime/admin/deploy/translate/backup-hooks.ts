@@ -4,6 +4,7 @@ import { parseDuration } from '../../../../cluster/api/cel/time.ts';
 import { volumeTaskLimits } from '../../../../cluster/limits/volume-tasks.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
 import type { Findings, ServiceContext } from './context.ts';
+import { hiddenValuesOf } from './hidden-values.ts';
 import { extensionOf } from './keys.ts';
 
 /** The pod's annotations. What would fail every backup is refused now. */
@@ -25,7 +26,10 @@ export function backupHooksOf(context: ServiceContext): object {
     if (!(typeof command === 'string' || Array.isArray(command)) || !words[0] || words.some(isNested))
       findings.refuse(`x-shoal.${key}`, 'expected a command, as text or as a list of words');
     return [
-      [`${phase}.hook.backup.shoal.dev/command`, JSON.stringify(words.map(String))],
+      [
+        `${phase}.hook.backup.shoal.dev/command`,
+        JSON.stringify(words.map(String).map(hiddenValuesOf(context).words.hooks)),
+      ],
       [`${phase}.hook.backup.shoal.dev/timeout`, timeout],
     ];
   });

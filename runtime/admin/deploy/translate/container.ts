@@ -38,8 +38,8 @@ export function containerOf(context: ServiceContext): { container: object; objec
   };
   const container = {
     image: context.surroundings.imageOf(context.name),
-    command: unlessEmpty(words.command?.map(hidden.word)),
-    args: unlessEmpty(words.args?.map(hidden.word)),
+    command: unlessEmpty(words.command?.map(hidden.words.command)),
+    args: unlessEmpty(words.args?.map(hidden.words.command)),
     workingDir: service.working_dir,
     envFrom: unlessEmpty(objects.map(({ metadata: { name } }) => ({ secretRef: { name } }))),
     env: unlessEmpty(
@@ -80,14 +80,13 @@ export function readinessOf(context: ServiceContext, port: number | undefined): 
   const intervalSeconds = secondsOf(check.interval, 0) || 30,
     timeoutSeconds = secondsOf(check.timeout, 0) || 30,
     failureThreshold = check.retries || 3;
-  const command = form === 'CMD-SHELL' ? ['/bin/sh', '-c', hiddenValuesOf(context).check ?? words.join(' ')] : words;
+  const hidden = hiddenValuesOf(context);
+  const command =
+    form === 'CMD-SHELL'
+      ? ['/bin/sh', '-c', literal(hidden.check ?? words.join(' '))]
+      : words.map(hidden.words.healthcheck);
   return {
-    probe: {
-      exec: { command: command.map(literal) },
-      periodSeconds: intervalSeconds,
-      timeoutSeconds,
-      failureThreshold,
-    },
+    probe: { exec: { command }, periodSeconds: intervalSeconds, timeoutSeconds, failureThreshold },
     unhealthyAfterSeconds: secondsOf(check.start_period, 0) + failureThreshold * intervalSeconds + timeoutSeconds,
   };
 }
@@ -119,7 +118,7 @@ export function lifecycleOf(
     if (first === undefined) return seconds > 0 ? { sleep: { seconds } } : undefined;
     if (key === 'pre_stop' && seconds > 0)
       context.warn(key, `requests may arrive for ${seconds} s after it starts; let it wait that long`);
-    return { exec: { command: first.command } };
+    return { exec: { command: first.command?.map(hiddenValuesOf(context).words.hooks) } };
   }
   return unlessEmpty({
     postStart: hook('post_start', pauses.warmUp ? warmUpSeconds : 0),

@@ -10,7 +10,7 @@ import { scheduleLabel } from '../../../../cluster/objects/records/projects/sche
 import { managedByLabel, manager, objectName, runOfLabel, selectorOf, unlessEmpty } from './context.ts';
 import type { Findings, Manifest, ServiceContext } from './context.ts';
 import { containerIn } from './deployed.ts';
-import { literal, warnOfOpenTexts } from './hidden-values.ts';
+import { hiddenValuesOf } from './hidden-values.ts';
 import { extensionOf } from './keys.ts';
 import { networkOwnerOf } from './project.ts';
 
@@ -47,15 +47,14 @@ export function schedulesOf(context: ServiceContext, isOneOff: boolean): Schedul
     context.refuse('x-shoal.schedule', obstacle);
     return undefined;
   }
-  const templates = context.surroundings.usage?.services.get(context.name)?.scheduled ?? [];
-  warnOfOpenTexts(context, 'x-shoal.schedule', templates, 'put it under `environment`, and write $$NAME here');
   const schedules = Object.entries(fieldsOf(given)).map(([name, settings]) =>
     parseSchedule(name, settings, {
       warn: context.warn,
       refuse: (key, text) => context.refuse(key.replace('x-shoal', `x-shoal.schedule.${name}`), text),
     }),
   );
-  return unlessEmpty(schedules);
+  const { words } = hiddenValuesOf(context);
+  return unlessEmpty(schedules.map((each) => ({ ...each, command: each.command.map(words.scheduled) })));
 }
 
 function obstacleTo({ service }: ServiceContext, given: unknown, isOneOff: boolean): string | null {
@@ -83,7 +82,7 @@ function parseSchedule(name: string, settings: unknown, findings: Findings): Sch
     findings.refuse('x-shoal.timeout', `expected a duration such as 30m, of at most ${timeoutSecondsMax / 3600}h`);
   const words = wordsOf(command);
   if (words.length === 0) findings.refuse('x-shoal.command', 'expected a command, as text or as a list of words');
-  return { name, cron: withSundayAsZero(String(cron)), timeZone, command: words.map(literal), timeoutSeconds };
+  return { name, cron: withSundayAsZero(String(cron)), timeZone, command: words, timeoutSeconds };
 }
 
 /** A crontab also takes 7 for Sunday, but a CronJob doesn't. */

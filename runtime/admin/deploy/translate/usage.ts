@@ -23,6 +23,8 @@ export interface ServiceUsage {
   /** Of the entrypoint and the command. */
   readonly command: readonly string[];
   readonly healthcheck: readonly string[];
+  /** Of `post_start`, `pre_stop` and its backup commands. */
+  readonly hooks: readonly string[];
   /** Of its scheduled commands. */
   readonly scheduled?: readonly string[];
   /** All of them, except those that only a build sees. */

@@ -4,7 +4,7 @@ import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { findIn } from '../live/installed.ts';
 import type { Situation } from '../situation.ts';
 import { containersPath } from '../translate/deployed.ts';
-import { hiddenPrefix } from '../translate/hidden-values.ts';
+import { hiddenPrefix } from '../../../../cluster/objects/records/projects/hidden-values.ts';
 import type { Unit } from '../translate/workload.ts';
 import { containerNamed, environmentOf, inputsOf } from '../translate/inputs.ts';
 import { namesIn, valueIn } from '../translate/interpolation.ts';

@@ -43,6 +43,12 @@ function serviceUsage(file: unknown, service: unknown): ServiceUsage {
     password: templatesIn(at(service, 'x-shoal.password'))[0],
     command: templatesIn([rest['entrypoint'], rest['command']]),
     healthcheck: templatesIn(at(service, 'healthcheck.test')),
+    hooks: templatesIn([
+      rest['post_start'],
+      rest['pre_stop'],
+      at(service, 'x-shoal.backup.before'),
+      at(service, 'x-shoal.backup.after'),
+    ]),
     scheduled: templatesIn(Object.values(fieldsOf(at(service, 'x-shoal.schedule'))).map((each) => at(each, 'command'))),
     texts: templatesIn([rest, environment, files, volumes]),
     identity: templatesIn(

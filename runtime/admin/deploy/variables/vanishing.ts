@@ -6,7 +6,7 @@ import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { workloadsIn } from '../live/installed.ts';
 import { objectName } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
-import { hiddenPrefix } from '../translate/hidden-values.ts';
+import { hiddenPrefix } from '../../../../cluster/objects/records/projects/hidden-values.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
 import { containerNamed, environmentOf, inputsOf, secretNamed } from '../translate/inputs.ts';

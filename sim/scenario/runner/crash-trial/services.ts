@@ -5,6 +5,7 @@ import { actionOf } from '../../../../actors/agents/pod/handler.ts';
 import type { Handler } from '../../../../cluster/objects/lifecycle-types.ts';
 import { readyPortsOf } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { publishedPortsOf } from '../../../../cluster/objects/records/projects/test-template.ts';
+import { hiddenAmong } from '../../../../cluster/objects/records/projects/hidden-values.ts';
 import type { ProbeResult } from '../../../../cluster/ports/probes.ts';
 import type { RunningProgram } from '../../../world/ports/containers/program.ts';
 import { idOf } from '../../file/surroundings/objects.ts';
@@ -284,7 +285,7 @@ export class Services {
     timeoutMs: number,
     done: (result: ProbeResult) => void,
   ): void {
-    const action = actionOf(handler, own.container, planned.ip, false);
+    const action = actionOf(handler, own.container, planned.ip, false, hiddenAmong(own.spec.env));
     if ('error' in action) return done({ outcome: 'failure', message: action.error });
     program?.probe({ container: own.spec.name, sandbox: own.spec.sandbox, podIP: planned.ip, action, timeoutMs }, done);
   }

@@ -255,6 +255,18 @@ test('claims map to users as in Kubernetes', () => {
   assert.throws(() => userOf({ sub: 'a', _claim_names: { g: 's' } }, { ...base, groupsClaim: 'g' }), /distributed/);
 });
 
+test("a provider can't hand out the cluster's own names", () => {
+  const base = { issuerUrl: 'https://idp', clientId: 'c', groupsClaim: 'groups' };
+  const claims = { sub: 'a', groups: ['system:masters', 'ops', 'system:nodes'] };
+  assert.equal(userOf(claims, base).groups, ['ops', 'system:authenticated']);
+  assert.is(userOf(claims, { ...base, groupsPrefix: 'idp:' }).groups[0], 'idp:system:masters');
+  assert.equal(userOf({ sub: 'a', groups: 'masters' }, { ...base, groupsPrefix: 'system:' }).groups, [
+    'system:authenticated',
+  ]);
+  assert.throws(() => userOf({ sub: 'system:node:a' }, { ...base, usernamePrefix: '-' }), /reserved/);
+  assert.throws(() => userOf({ email: 'system:kube-scheduler' }, { ...base, usernameClaim: 'email' }), /reserved/);
+});
+
 test('flags change what the peer keeps, and unusable ones are refused', () => {
   const kept = oidcSettings({ oidcIssuerUrl: 'https://idp', oidcClientId: 'c', oidcGroupsClaim: 'g' }, undefined);
   assert.equal(oidcSettings({}, kept), kept);
