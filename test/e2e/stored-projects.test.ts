@@ -34,7 +34,7 @@ inParallel(
         sample.shoal('member', 'deploy', '-f', join(sample.dir, 'shop/compose.yaml'), ...flags);
       const wayBack = await deploy('--rollback', '--dry-run');
       assert.match(wayBack, 'web restarts', wayBack);
-      const output = await deploy();
+      const output = await deploy('--confirm', 'shop');
       assert.equal(await runningPods(sample), pods, output);
       assert.is(await readNote(sample, pods), 'kept');
     }),

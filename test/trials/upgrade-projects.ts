@@ -57,7 +57,7 @@ async function upgrade(peers, version) {
   assert.is((await check('worker')).code, 0, 'the worker of an upgraded cluster is refused');
   await expectKept('opening the data');
 
-  say(await peers.shoal('member', 'deploy', '-f', join(peers.dir, 'shop/compose.yaml')));
+  say(await peers.shoal('member', 'deploy', '-f', join(peers.dir, 'shop/compose.yaml'), '--confirm', 'shop'));
   await expectKept('deploying the same file');
 }
 

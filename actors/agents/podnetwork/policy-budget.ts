@@ -2,7 +2,7 @@
 // state's limit doesn't bound it. A policy that doesn't fit still isolates its pods, and allows nothing.
 
 import { budgetLimits, shareOf } from '../../../cluster/limits/budget.ts';
-import { networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
+import { boundaryOf, networkPolicies } from '../../../cluster/objects/kinds/network-policy.ts';
 import type { NetworkPolicy, PolicyPeer } from '../../../cluster/objects/kinds/network-policy.ts';
 import { keyOf } from '../../../cluster/objects/objects.ts';
 import { budgetOfNode } from '../../../cluster/state/capacity.ts';
@@ -10,7 +10,7 @@ import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list, podsOnNode } from '../../../cluster/state/query.ts';
 import { beyondRoom } from '../../../cluster/state/network/service-rules.ts';
 import type { State } from '../../../cluster/state/state.ts';
-import { ownsAddress, policiesFor, selectedPods } from './policy.ts';
+import { hasCommonPeers, ownsAddress, policiesFor, selectedPods } from './policy.ts';
 import type { PodTest } from './policy.ts';
 
 /** Gives the keys of the policies that a node leaves out, until the state changes. */
@@ -55,10 +55,15 @@ function createSizer(state: State, tests: PodTest[]): (policy: NetworkPolicy) =>
     return count;
   }
 
-  function bytesOf({ metadata: { namespace = '' }, spec }: NetworkPolicy): number {
+  function bytesOf(policy: NetworkPolicy): number {
+    const { metadata, spec } = policy;
+    const { namespace = '' } = metadata;
     let bytes = 0;
-    for (const { from, to, ports = [] } of [...(spec?.ingress ?? []), ...(spec?.egress ?? [])]) {
-      const addresses = (from ?? to ?? []).reduce((sum, peer) => sum + addressCount(namespace, peer), 0);
+    for (const rule of [...(spec?.ingress ?? []), ...(spec?.egress ?? [])]) {
+      const { from, to, ports = [] } = rule;
+      // A node holds a shared network's addresses once, however many of its projects run there.
+      const isShared = boundaryOf(policy) === 'namespace' && hasCommonPeers(rule);
+      const addresses = isShared ? 0 : (from ?? to ?? []).reduce((sum, peer) => sum + addressCount(namespace, peer), 0);
       bytes += policyBytes.rule + (addresses + ports.length) * policyBytes.element;
     }
     return bytes;

@@ -59,7 +59,7 @@ export function createPolicyCompiler(
   state: State,
   tests: PodTest[] = [],
   leftOut?: ReadonlySet<string>,
-  peersOf = (namespace: string, rule: PolicyRule): PeerGroup => peerGroup(state, namespace, rule, tests),
+  peersOf = sharedPeerGroups(state, tests),
 ): PolicyCompiler {
   const compiled = new Map<string, readonly CompiledRule[]>();
   const results = new Map<string, readonly AllowRule[]>();
@@ -114,6 +114,24 @@ export function policiesFor(state: State, { metadata }: Pod, type: PolicyType): 
     ({ spec }) =>
       (spec?.policyTypes ?? ['Ingress']).includes(type) && matchesSelector(spec?.podSelector ?? {}, metadata.labels),
   );
+}
+
+/** Whether the rule's peers are the same in whichever namespace its policy is. */
+export const hasCommonPeers = ({ from, to }: PolicyRule): boolean =>
+  (from ?? to ?? []).every(
+    ({ ipBlock, namespaceSelector }) => ipBlock !== undefined || namespaceSelector !== undefined,
+  );
+
+/** All projects on a shared network have the same rule, which names the pods of them all. So it is resolved once. */
+function sharedPeerGroups(state: State, tests: PodTest[]): (namespace: string, rule: PolicyRule) => PeerGroup {
+  const groups = new Map<string, PeerGroup>();
+  return (namespace, rule) => {
+    if (!hasCommonPeers(rule)) return peerGroup(state, namespace, rule, tests);
+    const key = JSON.stringify(rule.from ?? rule.to ?? []);
+    const group = groups.get(key) ?? peerGroup(state, namespace, rule, tests);
+    groups.set(key, group);
+    return group;
+  };
 }
 
 function peerGroup(state: State, namespace: string, rule: PolicyRule, tests: PodTest[]): PeerGroup {

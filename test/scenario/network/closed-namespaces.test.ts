@@ -146,6 +146,20 @@ test('a project of an older release closes at its next deployment, with consent 
     assert.match(await refusalOf(client.request('PUT', '/shoal/v1/deploy/shop/networks', { members })), 'DNS labels');
   }));
 
+test('a project closes only once the upgrade is finished, so that older peers and a rollback find it as it was', () =>
+  withShop(
+    projectFile('shop'),
+    async ({ cluster, succeeds }) => {
+      const closedAs = () => get(cluster.state(), 'core/namespaces//shop').metadata.labels['shoal.dev/closed'];
+      assert.match(await succeeds('deploy'), "doesn't close shop to other projects yet");
+      await succeeds('upgrade you@peer-1 --release ~/next --yes');
+      assert.is(closedAs(), undefined);
+      await succeeds('deploy');
+      assert.is(closedAs(), 'incoming');
+    },
+    { isOld: true },
+  ));
+
 test('a namespace that is closed both ways keeps out other projects, except those that are listed', () =>
   withProjects(async ({ close, connects, deploy, openTo, policies }) => {
     await deploy('shop-b');
