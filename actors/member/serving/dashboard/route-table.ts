@@ -59,9 +59,10 @@ const nodeAgents = [
   'floating-ips/',
   'link',
   'link/',
-  'volume-tasks/',
-  'replicated-volumes/',
 ];
+
+/** Their ids name volumes and tasks, which may be of any project. */
+const storageAgents = ['volume-tasks/', 'replicated-volumes/'];
 
 const everyUser: Callers = {
   description: 'Every user. The answer holds only what their roles cover',
@@ -144,7 +145,8 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     callers: whoMay('get', resources.nodes, 'cluster'),
     summary: 'Returns the states of the agents of the node `?name`.',
     readsStatus: true,
-    handle: ({ views, name, respond }) => views.actorsOn(name, nodeAgents, respond),
+    handle: ({ views, name, mayList, respond }) =>
+      views.actorsOn(name, [...nodeAgents, ...(mayList(resources.pods, '') ? storageAgents : [])], respond),
   },
   {
     method: 'GET',
