@@ -12,7 +12,7 @@ services:
   web:
     image: shop/web:1
     healthcheck: {test: ${check}, interval: 1s, retries: 1}
-    post_start: [{command: [greet, '$$$$ \${PASSWORD}']}]
+    pre_stop: [{command: [greet, '$$$$ \${PASSWORD}']}]
     x-shoal:
       backup: {before: 'flush -a \${PASSWORD}'}
       schedule: {report: {cron: '@daily', command: [report, '\${PASSWORD}']}}
@@ -26,7 +26,7 @@ needingCompose(test)('a password in a health check, a hook or a schedule is only
     const hidden = shop.environmentOf('web');
     const commandOf = (handler, isHook) => actionOf(handler, container, '', isHook, hidden).command;
     assert.equal(commandOf(container.readinessProbe, false), ['redis-cli', '-a', 'a-canary-word', '$(ping)']);
-    assert.equal(commandOf(container.lifecycle.postStart, true), ['greet', '$$ a-canary-word']);
+    assert.equal(commandOf(container.lifecycle.preStop, true), ['greet', '$$ a-canary-word']);
 
     // The simulated program `exit` fails, and repeats its argument. Any other passes.
     shop.write('compose.yaml', fileWith("[CMD, '${PROGRAM}', '${PASSWORD}']"));
