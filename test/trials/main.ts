@@ -8,6 +8,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { stalePins } from '../../tools/release/pins.ts';
 import { coreTrials } from './runner/core.ts';
 import { listing, stalestFirst } from './runner/listing.ts';
 import { missingFor, openingComment } from './runner/needs.ts';
@@ -60,6 +61,15 @@ function runAll(chosen, minutes = Infinity) {
   else if (verdicts.has('SKIP') && wanted !== undefined && wanted !== '--oldest') process.exitCode = 77;
 }
 
+/** The gate of a release. A stale pin is told first too, because the trials take long. */
+function runCore() {
+  const failures = stalePins(Date.now()).map((stale) => `FAIL ${stale}\n`);
+  process.stdout.write(failures.join(''));
+  runAll(coreTrials);
+  process.stdout.write(failures.join(''));
+  if (failures.length > 0) process.exitCode = 1;
+}
+
 function runOldest() {
   const { values } = parseArgs({ args: rest, options: { minutes: { type: 'string', default: 'Infinity' } } });
   const minutes = Number(values.minutes);
@@ -80,4 +90,4 @@ else if (wanted === '--oldest') runOldest();
 else if (names.includes(wanted)) runAll([wanted]);
 else if (wanted !== 'core') refuse(`no trial is named "${wanted}"; there are: core, ${names.join(', ')}`);
 else if (rest.length > 0) refuse('`core` takes no arguments; name one trial to give it some');
-else runAll(coreTrials);
+else runCore();

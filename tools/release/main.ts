@@ -22,6 +22,7 @@ import { thisRelease } from '../../cluster/release.ts';
 import { writeDebianPackage } from './debian.ts';
 import { architectures } from './node-binary.ts';
 import type { Architecture } from './node-binary.ts';
+import { stalePins } from './pins.ts';
 import { npmPack } from './programs.ts';
 import { stageTree } from './tree.ts';
 import { workflowInstalling } from './workflow.ts';
@@ -59,6 +60,7 @@ try {
     .map((name) => join(out, name));
   writeFileSync(join(out, 'SHA256SUMS'), all.map((file) => `${checksum(file)}  ${basename(file)}\n`).join(''));
   console.log([...files, join(out, 'SHA256SUMS')].join('\n'));
+  for (const stale of stalePins(Date.now())) console.error(`warning: ${stale}`);
 } catch (error) {
   console.error(`release: ${messageOf(error)}`);
   process.exitCode = 1;

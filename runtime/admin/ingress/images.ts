@@ -1,4 +1,4 @@
-// The images that the ingress runs by default. Check for security patches before each release.
+// The images that the ingress runs by default. tools/release/pins.ts records when each was last checked.
 
 export const traefikImage = 'docker.io/library/traefik:v3.7.23';
 export const externalDnsImage = 'registry.k8s.io/external-dns/external-dns:v0.20.0';
