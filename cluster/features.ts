@@ -41,6 +41,10 @@ export const features = {
     level: 12,
     help: "A site's [allowlist and sign-in](../guides/guards.md), and the middlewares in Traefik's labels.",
   },
+  'withheld-routes': {
+    level: 12,
+    help: "Withholding the routes of an Ingress with [another controller's guard](ingress.md#guards-of-other-controllers).",
+  },
 } as const satisfies Record<string, Gate>;
 
 export type Feature = keyof typeof features;

@@ -619,6 +619,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its [key and detours](../operating/wireguard.md).',
   },
+  'withheld': {
+    is: 'annotation', on: ['Ingress'], setBy: 'shoal', restore: 'keep', needs: 'withheld-routes',
+    help: "Its routes answer 403, because Traefik would ignore [this annotation](ingress.md#guards-of-other-controllers).",
+  },
   'witness': {
     is: 'label', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'It is a [witness](../operating/small-clusters.md).',

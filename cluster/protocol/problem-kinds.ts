@@ -507,6 +507,15 @@ export const problemKinds = {
     fix: 'Repair what the message names, such as the disk or the container engine.',
     page: 'operating/health.md',
   },
+  GuardNotEnforced: {
+    severity: 'fault',
+    headline: "An Ingress's guard is not enforced",
+    rest: more.domains,
+    meaning:
+      "An Ingress has another controller's annotation for authentication or an allowlist. Its routes answer 403, or are open if an earlier release served them.",
+    fix: 'Guard the site in another way, and remove the annotation.',
+    page: 'reference/ingress.md#guards-of-other-controllers',
+  },
   PathWithoutPassword: {
     severity: 'warning',
     headline: "A path is open despite its site's password",

@@ -32,7 +32,8 @@ export function stalePins(nowMs: number, checks = pinChecks): string[] {
     const date = checks[image];
     const ageDays = Math.floor((nowMs - Date.parse(date ?? '')) / dayMs);
     if (ageDays <= ageDaysMax) return [];
-    const state = date === undefined ? 'has never been checked' : `was last checked on ${date}, over ${ageDaysMax} days ago`;
+    const state =
+      date === undefined ? 'has never been checked' : `was last checked on ${date}, over ${ageDaysMax} days ago`;
     return `${image} ${state}; read its advisories, move the pin if need be, and note the date in tools/release/pins.ts`;
   });
 }

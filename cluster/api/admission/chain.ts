@@ -18,6 +18,7 @@ import { checkConfinement, markConfinedClaim } from './confinement.ts';
 import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
+import { withholdRoutes } from './foreign-guards.ts';
 import { attachMiddlewares, checkMiddlewares } from './middlewares.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { pinNamespaceImages } from './namespace-images.ts';
@@ -70,6 +71,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PublicPorts', validate: checkPublicPorts },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
+  { name: 'ForeignGuards', mutate: withholdRoutes },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'Previews', validate: checkPreview },
   { name: 'Protection', validate: checkProtection },

@@ -4,6 +4,7 @@
 
 import { objectKey } from '../../ids.ts';
 import { workloads } from '../../objects/kinds/workloads.ts';
+import { isWithheld } from '../../objects/network/foreign-guards.ts';
 import { readsMiddlewares, readsOptions } from '../../objects/network/ingress-revision.ts';
 import { ingresses, ingressNames, traefikOption } from '../../objects/network/ingress.ts';
 import {
@@ -47,6 +48,8 @@ export function checkMiddlewares(write: Admission): Problem | null {
   if (foreign !== undefined) return denied(write, `the middleware ${foreign} belongs to another Ingress; remove it`);
   if (own.length === 0) return null;
   if (lists.length > 1) return denied(write, `list its middlewares only in the annotation ${annotation}`);
+  // A Traefik that doesn't read the middleware serves no route that names it.
+  if (own.length === 1 && isWithheld(object)) return null;
   const proxy = servedAmong(writing.state, [object]).length > 0 ? get(writing.state, proxyKey) : null;
   const [guard] = guardsOf(object);
   if (proxy === null && guard !== undefined) {
@@ -71,6 +74,7 @@ const writesIngress = ({ writing: { route } }: Admission): boolean =>
 function middlewaresOf(ingress: KubeObject | null): string[] {
   if (ingress === null) return [];
   return [
+    ...(isWithheld(ingress) ? [middlewareName(ingress, 'withheld')] : []),
     ...(wwwTargetsOf(ingress).length > 0 ? [middlewareName(ingress, 'www')] : []),
     ...(hasOptions(ingress) ? [middlewareName(ingress, 'options')] : []),
     ...(hasPassword(ingress) ? [middlewareName(ingress, 'password')] : []),

@@ -44,6 +44,13 @@ export const unprivileged = {
 /** Marks that Ingress and the copies. On a copy, it names the original. */
 export const copyAnnotation = 'shoal.dev/copy-of';
 
+/** Whether Shoal's Traefik would serve the Ingress. `isDefault` says whether its IngressClass is the default. */
+export function hasProxyClass(ingress: KubeObject, isDefault: boolean): boolean {
+  const name =
+    textAt(ingress, 'spec.ingressClassName') || ingress.metadata.annotations?.['kubernetes.io/ingress.class'];
+  return name ? name === ingressNames.proxy : isDefault;
+}
+
 export const isIngressService = ({ metadata }: KubeObject): boolean =>
   metadata.namespace === ingressNames.namespace && metadata.name === ingressNames.proxy;
 

@@ -2,8 +2,7 @@
 
 import { objectKey, resourceName } from '../../ids.ts';
 import { memoize } from '../../memoize.ts';
-import { textAt } from '../../objects/fields.ts';
-import { copyAnnotation, hostsOf, ingresses, ingressNames } from '../../objects/network/ingress.ts';
+import { copyAnnotation, hasProxyClass, hostsOf, ingresses, ingressNames } from '../../objects/network/ingress.ts';
 import type { EndpointSlice, KubeObject } from '../../objects/types.ts';
 import { createGrouping } from '../grouping.ts';
 import { get, list } from '../query.ts';
@@ -30,11 +29,7 @@ export const ingressesNaming = (state: State, host: string): readonly KubeObject
 const ofClass = memoize((ingressClass: KubeObject) =>
   memoize((all: readonly KubeObject[]) => {
     const isDefault = ingressClass.metadata.annotations?.['ingressclass.kubernetes.io/is-default-class'] === 'true';
-    const classOf = (ingress: KubeObject): string =>
-      textAt(ingress, 'spec.ingressClassName') ||
-      ingress.metadata.annotations?.['kubernetes.io/ingress.class'] ||
-      (isDefault ? proxy : '');
-    return all.filter((ingress) => classOf(ingress) === proxy);
+    return all.filter((ingress) => hasProxyClass(ingress, isDefault));
   }),
 );
 

@@ -15,6 +15,7 @@ import { writesDns } from '../../../cluster/objects/network/zone.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { apply } from './apply.ts';
+import { withholdNewRoutes } from './foreign-guards.ts';
 import {
   acmeConfigMap,
   clusterScoped,
@@ -42,6 +43,7 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
     if (found.metadata.deletionTimestamp !== undefined) throw new Error(`${what} is being deleted; try again later`);
   }
   const isDefault = await mayBeDefault(client);
+  await withholdNewRoutes(client, isDefault);
   for (const object of ingressManifest({ ...options, isDefault })) await apply(client, object);
   if (options.acme === null) await client.delete(acmeConfigMap);
   return isDefault;

@@ -4,6 +4,7 @@ import { sha1 } from '@noble/hashes/legacy.js';
 import { encodeBase64, encodeBase64Bytes } from '../../../../cluster/api/resources/shared/base64.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import { isWithheld } from '../../../../cluster/objects/network/foreign-guards.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import {
   hasOptions,
@@ -57,7 +58,7 @@ function matters({ key, object, previous }: Change): boolean {
 }
 
 const needsMiddleware = orMalformed(
-  (ingress: KubeObject) => hasPassword(ingress) || hasOptions(ingress) || wwwTargetsOf(ingress).length > 0,
+  (ingress: KubeObject) => isWithheld(ingress) || hasPassword(ingress) || hasOptions(ingress) || wwwTargetsOf(ingress).length > 0,
 );
 const ingressesInNeed = createSubset(ingresses, needsMiddleware);
 
@@ -99,6 +100,7 @@ function wantedMiddlewares(state: State, each: PerObject): Middleware[] {
   const bySite = new Map<string, Middleware[]>();
   for (const ingress of servedAmong(state, ingressesInNeed(state).values())) {
     const build = (): Middleware[] => [
+      ...refusalOf(ingress),
       ...redirectOf(ingress),
       ...chainOf(state, ingress),
       ...passwordOf(state, ingress),
@@ -116,20 +118,26 @@ function wantedMiddlewares(state: State, each: PerObject): Middleware[] {
   return [...bySite.values()].flat();
 }
 
-/** Answers everyone with 503, since no connection comes from the broadcast address. */
-const closed = { ipAllowList: { sourceRange: ['255.255.255.255'], rejectStatusCode: 503 } };
+/** Turns everyone away, since no connection comes from the broadcast address. */
+const closedWith = (rejectStatusCode: number): object => ({
+  ipAllowList: { sourceRange: ['255.255.255.255'], rejectStatusCode },
+});
 
 /** Builds the chain of an Ingress's site options. Options that can't be read close the route, which keeps its requests. */
 function chainOf(state: State, ingress: KubeObject): Middleware[] {
   if (!hasOptions(ingress)) return [];
   const name = middlewareName(ingress, 'options');
   const options = siteOptionsOf(state, ingress);
-  if (typeof options === 'string') return [[name, closed]];
+  if (typeof options === 'string') return [[name, closedWith(503)]];
   const { query, location } = probeOf(options);
   const probe = { redirectRegex: { regex: `^.*[?]${query}$`, replacement: location } };
   const links = [probe, ...options.map(traefikMiddleware)].map((link, index): Middleware => [`${name}${index}`, link]);
   return [[name, { chain: { middlewares: links.map(([link]) => link) } }], ...links];
 }
+
+/** Without a route, the requests would go to another Ingress of the same host, and often to the same application. */
+const refusalOf = (ingress: KubeObject): Middleware[] =>
+  isWithheld(ingress) ? [[middlewareName(ingress, 'withheld'), closedWith(403)]] : [];
 
 /**
  * Builds the middleware that redirects `www.HOST` to `HOST`. The API has validated the hosts as DNS names, so only

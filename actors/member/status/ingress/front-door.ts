@@ -6,6 +6,7 @@ import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import type { CertificateStatus, Problem } from '../../../peer/status.ts';
 import { domainProblems } from './domain-problems.ts';
+import { foreignGuardProblems } from './foreign-guard-problems.ts';
 import { domainStatuses } from './domain-status.ts';
 import { ipv6Problems, strayRecord } from './ipv6-problems.ts';
 import { withRecords, zoneProblems } from './zone-status.ts';
@@ -47,6 +48,7 @@ export function frontDoorStatus(
     }),
     problems: [
       ...from('domain problems', () => domainProblems(state, unexplained, nowWallMs)),
+      ...from('guard problems', () => foreignGuardProblems(state)),
       ...from('IPv6 problems', () => ipv6Problems(state, domains, nowWallMs)),
       ...from('zone problems', () => zoneProblems(state, nowWallMs)),
     ],
