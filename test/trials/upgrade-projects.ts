@@ -6,6 +6,7 @@
 // Each argument is a checkout of a release from 0.4.0 on, with its dependencies installed. That release sets up what its
 // sample in test/data/releases/ holds. Needs root, Docker and Compose.
 
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as assert from 'uvu/assert';
@@ -22,6 +23,8 @@ const checkouts = process.argv.slice(2).map((path) => resolve(path));
 assert.ok(checkouts.length > 0, 'name a checkout of an earlier release');
 
 await runTrial({}, async () => {
+  // The first command builds the bundle, which two starting peers would otherwise do at once.
+  execFileSync(shoalCommand[0], [...shoalCommand.slice(1), '--version']);
   for (const checkout of checkouts) {
     const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'));
     const old = [process.execPath, join(checkout, 'runtime/cli/shoal.ts')];
