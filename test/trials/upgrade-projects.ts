@@ -55,8 +55,8 @@ async function upgrade(peers, version) {
 
   peers.useCommand(shoalCommand);
   await Promise.all([peers.start('member'), peers.start('worker')]);
-  await until('the newest level', () => peers.shoal('member', 'upgrade', 'finish'), patienceMs);
   await until('both nodes to run this release', () => runsThisRelease(peers), patienceMs);
+  await until('the newest level', () => peers.shoal('member', 'upgrade', 'finish'), patienceMs);
   assert.is((await check('worker')).code, 0, 'the worker of an upgraded cluster is refused');
   await expectKept('opening the data');
 
@@ -71,7 +71,7 @@ async function startedContainers(peers) {
 }
 
 async function runsThisRelease(peers) {
-  const { members, workers, upgrade } = JSON.parse(await peers.shoal('member', 'status', '-o', 'json'));
+  const { members, workers } = JSON.parse(await peers.shoal('member', 'status', '-o', 'json'));
   const isCurrent = [...members, ...workers].every(({ version }) => version === thisRelease.version);
-  return isCurrent && workers[0].ready && upgrade.level === thisRelease.maxLevel;
+  return isCurrent && workers[0].ready;
 }

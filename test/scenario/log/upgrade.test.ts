@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { setUpgradeMode } from '../../../actors/member/serving/routes/cluster/upgrade.ts';
 import { levelOf } from '../../../cluster/state/level.ts';
 import { releases } from '../../../sim/world/upgrade.ts';
 import { accepted, calmPlan, createScene, isReady } from '../world.ts';
@@ -131,6 +132,17 @@ test('a volume that was kept below level 12 becomes deleted data as soon as the 
   pass(2_000);
   accepted(mode('now'), 200);
   until('a kept volume', () => stateIs('Kept'), 10_000);
+});
+
+test('finishing an upgrade does not report success while every Node still names the previous release', () => {
+  const { world, status } = oldCluster();
+  const hooks = { fresh: (next) => next(true), status };
+  const answers = [];
+  for (const release of [releases.previous, releases.current]) {
+    const core = { state: world.machine(1).life.peer.state(), config: { release } };
+    setUpgradeMode(core, hooks, 'now', (answer) => answers.push(answer.status));
+  }
+  assert.equal(answers, [200, 409]);
 });
 
 test.run();

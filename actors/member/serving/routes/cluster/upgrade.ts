@@ -4,7 +4,7 @@ import type { ApiResponse } from '../../../../../cluster/protocol/request.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
 import { levelOf, upgradeModeOp, upgradeModes } from '../../../../../cluster/state/level.ts';
 import type { Op } from '../../../../../cluster/state/types.ts';
-import { uuid } from '../../../../core/core.ts';
+import { releaseOf, uuid } from '../../../../core/core.ts';
 import type { Core } from '../../../../core/core.ts';
 import { describeWaiting, upgradeStatus } from '../../../status/nodes/upgrade-status.ts';
 import type { UpgradeStatus } from '../../../status/nodes/upgrade-status.ts';
@@ -43,7 +43,12 @@ export function setUpgradeMode(
   hooks.fresh((fresh) => {
     if (!fresh) return respond(failure(503, 'ServiceUnavailable', 'this peer has no quorum; see `shoal status`'));
     const before = status();
-    if (mode === 'now' && before.nextLevel === null) return succeed();
+    if (mode === 'now' && before.nextLevel === null) {
+      if (before.level >= releaseOf(core).maxLevel) return succeed();
+      return respond(
+        failure(409, 'Conflict', 'this member has just started, and has not reported its release yet; try again'),
+      );
+    }
     if (mode === 'now' && before.waitingFor.length > 0) {
       return respond(
         failure(
