@@ -96,8 +96,10 @@ export const middlewarePrefix = 'shoal_';
  * The name of one of an Ingress's Traefik middlewares. It is unique, because its parts are joined with underscores,
  * which object names can't contain.
  */
-export const middlewareName = ({ metadata }: KubeObject, purpose: 'withheld' | 'www' | 'options' | 'password'): string =>
-  `${middlewarePrefix}${metadata.namespace}_${metadata.name.replaceAll('.', '_')}_${purpose}`;
+export const middlewareName = (
+  { metadata }: KubeObject,
+  purpose: 'withheld' | 'www' | 'options' | 'password',
+): string => `${middlewarePrefix}${metadata.namespace}_${metadata.name.replaceAll('.', '_')}_${purpose}`;
 
 /**
  * The route for checking a site. On `GET …/NAMESPACE/HOST`, the peer requests the host's page and returns a

@@ -77,7 +77,10 @@ function stage() {
   return { client, upgrade, outcomeOf };
 }
 
-const withheld = { middleware: { ipAllowList: { sourceRange: ['255.255.255.255'], rejectStatusCode: 403 } }, problem: '403 to everyone' };
+const withheld = {
+  middleware: { ipAllowList: { sourceRange: ['255.255.255.255'], rejectStatusCode: 403 } },
+  problem: '403 to everyone',
+};
 const open = { middleware: undefined, problem: 'to anyone' };
 const untouched = { middleware: undefined, problem: undefined };
 const annotated = (annotations) => ({ metadata: { annotations } });

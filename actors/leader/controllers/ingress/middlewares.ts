@@ -58,7 +58,8 @@ function matters({ key, object, previous }: Change): boolean {
 }
 
 const needsMiddleware = orMalformed(
-  (ingress: KubeObject) => isWithheld(ingress) || hasPassword(ingress) || hasOptions(ingress) || wwwTargetsOf(ingress).length > 0,
+  (ingress: KubeObject) =>
+    isWithheld(ingress) || hasPassword(ingress) || hasOptions(ingress) || wwwTargetsOf(ingress).length > 0,
 );
 const ingressesInNeed = createSubset(ingresses, needsMiddleware);
 
