@@ -72,8 +72,10 @@ function attemptsAt(state: State, { host, routes }: Domain, page: Page): Attempt
     const candidates = [page.path, route.path, `${route.path}shoal-check`];
     const path = candidates.find((each) => routeFor(routes, each.replace(/\?.*/, '')) === route);
     const guards = options.map(guardOf);
-    const stopsEveryone = hasPassword(route.ingress) || guards.includes('password') || guards.includes('sign-in');
-    const asksForPage = stopsEveryone || (page.isChecked && guards.includes('allowlist'));
+    // The other guards may admit the node, and then the request reaches the application.
+    const stopsEveryone = hasPassword(route.ingress) || guards.includes('password');
+    const asksForPage =
+      stopsEveryone || (page.isChecked && (guards.includes('allowlist') || guards.includes('sign-in')));
     if (path !== undefined) attempts.push({ path, options, asksForPage });
   }
   return attempts;
@@ -91,5 +93,6 @@ function faultOf({ options }: Attempt, probe: VisitResult, stranger: VisitResult
   const barrier = barrierOf(options, stranger);
   const { status = 0 } = stranger;
   if (barrier === undefined || status < 200 || status >= 300) return null;
-  return `answers a stranger with status ${status}, in spite of its ${barrier}`;
+  const remedy = '; if it admits the nodes on purpose, set x-shoal.check to a protected path or to false';
+  return `answers a stranger with status ${status}, in spite of its ${barrier}${barrier === 'sign-in' ? remedy : ''}`;
 }

@@ -150,7 +150,7 @@ export async function addressLines(client: Client, { units, namespace }: Plan): 
 /** Says what the cluster finds when it visits each domain. A wrong DNS record is no reason to fail a deployment. */
 export async function reportDomains(client: Client, { namespace, units }: Plan): Promise<void> {
   const rules = units.flatMap(({ network }) => network.flatMap((object) => listAt(object, 'spec.rules')));
-  const hosts = rules.map((rule) => textAt(rule, 'host')).filter(Boolean);
+  const hosts = [...new Set(rules.map((rule) => textAt(rule, 'host')).filter(Boolean))];
   if (hosts.length === 0) return;
   for (const status of await awaitDomains(client, namespace, hosts, domainWaitMs))
     (status.state === 'Serving' ? computer().console.log : warn)(describeDomain(status));

@@ -6,7 +6,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import { composeFile, withShop } from './deployed-shop.ts';
 
 const host = 'web.example.com';
-function site(middlewares) {
+function site(middlewares, more) {
   const labels = {
     'traefik.enable': 'true',
     'traefik.http.routers.web.rule': `Host(\`${host}\`)`,
@@ -15,7 +15,7 @@ function site(middlewares) {
     'traefik.http.middlewares.sso.forwardauth.address': 'http://db:4180/check',
     'traefik.http.middlewares.note.headers.customResponseHeaders.X-Note': '{{{ env "HOME" }}',
   };
-  return composeFile({ web: { image: 'shop/web:1', expose: ['80'], deploy: { labels } } });
+  return composeFile({ web: { image: 'shop/web:1', expose: ['80'], deploy: { labels }, ...more } });
 }
 
 const fileOf = ({ cluster }) =>
@@ -48,6 +48,10 @@ test('a new domain from labels and a lost guard need consent, and a guard that l
     shop.visits.pages.clear();
     await shop.succeeds('deploy --rollback --yes');
     assert.is(chainOf(shop).length, 3);
+    shop.visits.pages.set(`${host}/`, 200);
+    const unchecked = await shop.succeeds('deploy', site('lan,sso', { 'x-shoal': { check: false } }));
+    assert.match(unchecked, 'its middlewares change');
+    assert.not.match(unchecked, 'turns strangers away');
 
     shop.visits.pages.set(`${host}/?shoal-check=options`, 404);
     assert.match(await shop.fails('deploy', site('lan,sso')), 'not served with the middlewares that it should have');

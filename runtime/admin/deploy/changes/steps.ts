@@ -24,6 +24,7 @@ import {
   guardsOf,
   hasPassword,
   isFromLabels,
+  optionsAnnotation,
   passwordAnnotation,
   pathsLeftOpen,
   stickyAnnotation,
@@ -151,6 +152,7 @@ function siteLines({ installed }: Situation, network: readonly Manifest[]): stri
   const ingress = network.find(({ kind }) => kind === 'Ingress');
   if (ingress === undefined) return [];
   const lines = network.filter(({ kind }) => kind === 'Ingress').flatMap(guardLines);
+  if (network.some((each) => hasOtherOptions(each, findIn(installed, each)))) lines.push('its middlewares change');
   if (hasPassword(ingress)) lines.push(...passwordLines(ingress, installed));
   else if (hasPassword(findIn(installed, ingress)) && !guardsOf(ingress).includes('password'))
     lines.push('it stops asking visitors for a password');
@@ -158,6 +160,10 @@ function siteLines({ installed }: Situation, network: readonly Manifest[]): stri
     lines.push('its sessions are sticky, so it fails over later');
   return lines;
 }
+
+const hasOtherOptions = (object: Manifest, live: KubeObject | undefined): boolean =>
+  live !== undefined &&
+  live.metadata.annotations?.[optionsAnnotation] !== object.metadata.annotations?.[optionsAnnotation];
 
 /** `x-shoal.password` has lines of its own. */
 function guardLines(ingress: Manifest): string[] {

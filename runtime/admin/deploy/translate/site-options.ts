@@ -24,7 +24,10 @@ export interface StoredOptions {
 export function storedOptions(context: ServiceContext, options: readonly SiteOption[]): StoredOptions {
   const stringData = { [optionsKey]: JSON.stringify(options) };
   const secret = secretOf(context, 'options', { type: optionsSecretType, stringData });
-  const guards = guardsIn(context, options).join();
+  const found = guardsIn(context, options);
+  if (found.includes('allowlist') && context.surroundings.isRelayed === true)
+    context.refuse('', "its allowlist can't be enforced, since a node without a pod network hides visitors' addresses");
+  const guards = found.join();
   return {
     secret,
     annotations: { [optionsAnnotation]: secret.metadata.name, ...(guards && { [guardsAnnotation]: guards }) },

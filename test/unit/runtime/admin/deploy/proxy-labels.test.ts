@@ -165,6 +165,7 @@ test("a guard that can't be kept is refused, whichever key gives the domain", ()
     for (const changes of [{ isPortable: true }, { level: 11 }])
       assert.match(translated({ web: labelled(guarded, more) }, changes).refused, 'needs a Shoal cluster');
   }
+  assert.match(translated({ web: labelled(guarded) }, { isRelayed: true }).refused, "allowlist can't be enforced");
   const onPort80 = labelled(
     { ...guarded, 'routers.web.rule': 'Host(`shop`)' },
     { ports: [{ target: 80, published: '80' }] },
