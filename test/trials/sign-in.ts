@@ -195,8 +195,9 @@ await runTrial({ cluster, beforeClose: () => pebble?.close() }, async () => {
   await checkGuards(first.ip);
   await shoal(['deploy', '-f', wiki('office,sso@file,size')]);
 
-  say('a node loses its Traefik, and must not pass outsiders on as its own');
-  const [, bare] = peers;
+  say('the holder of the virtual IP loses its Traefik, and must not pass outsiders on as its own');
+  const addresses = await Promise.all(peers.map((peer) => peer.ok(['ip', 'address'])));
+  const bare = peers[addresses.findIndex((text) => text.includes(`${virtualIp}/`))];
   const keepOff = (values) => ({
     spec: {
       template: {
@@ -230,6 +231,10 @@ await runTrial({ cluster, beforeClose: () => pebble?.close() }, async () => {
     await sleep(5_000);
   }
   await whileOutsidersTry([bare.ip, virtualIp], () => placeTraefik([bare.name]));
+  for (const from of outsiders) {
+    assert.is(await statusOf('/public/open', { from, through: virtualIp }), 200);
+    assert.is(await statusOf('/admin', { from, through: virtualIp, flags: ['-u', 'root:secret'] }), 403);
+  }
   await placeTraefik(null);
 
   const lostIp = await nodeOf('sso', 'app.kubernetes.io/name=server');

@@ -79,7 +79,7 @@ interface Kind {
   readonly settings: Settings;
 }
 
-const kinds: Readonly<Record<string, Kind>> = {
+export const middlewareKinds: Readonly<Record<string, Kind>> = {
   addPrefix: { required: ['prefix'], settings: { prefix: path } },
   basicAuth: {
     guard: 'password',
@@ -151,16 +151,14 @@ const kinds: Readonly<Record<string, Kind>> = {
   stripPrefixRegex: { required: ['regex'], settings: { regex: listOf(regexp) } },
 };
 
-export const middlewareKinds: readonly string[] = Object.keys(kinds);
-
 /** Traefik ignores the case of names. */
 const spellingIn = (names: readonly string[], given: string): string | undefined =>
   names.find((name) => name.toLowerCase() === given.toLowerCase());
 
 /** The middleware with Traefik's own spellings, or why a site can't have it. The reason quotes no value. */
 export function checkedMiddleware(given: SiteMiddleware): SiteMiddleware | string {
-  const kind = spellingIn(middlewareKinds, given.kind.replace(/^ipwhitelist$/i, 'ipAllowList')) ?? '';
-  const { settings: types, required = [] } = kinds[kind] ?? {};
+  const kind = spellingIn(Object.keys(middlewareKinds), given.kind.replace(/^ipwhitelist$/i, 'ipAllowList')) ?? '';
+  const { settings: types, required = [] } = middlewareKinds[kind] ?? {};
   if (types === undefined) return `Shoal's ingress has no middleware of the kind ${given.kind}`;
   const settings: Record<string, string | readonly string[]> = {};
   for (const [givenName, value] of Object.entries(given.settings)) {
@@ -194,7 +192,7 @@ export const itemsOf = (value: string | readonly string[] = []): string[] =>
 export function traefikMiddleware({ kind, settings }: SiteMiddleware): object {
   const root: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(settings)) {
-    const [, type] = settingNamed(kinds[kind]?.settings ?? {}, name) ?? [];
+    const [, type] = settingNamed(middlewareKinds[kind]?.settings ?? {}, name) ?? [];
     const steps = name.split('.');
     const last = steps.pop() ?? '';
     let parent = root;
@@ -206,12 +204,14 @@ export function traefikMiddleware({ kind, settings }: SiteMiddleware): object {
 
 /** The regular expressions in a checked middleware. */
 export const regexpsIn = ({ kind, settings }: SiteMiddleware): string[] =>
-  Object.entries(settings).flatMap(([name, value]) => (kinds[kind]?.settings[name]?.read === regexp.read ? value : []));
+  Object.entries(settings).flatMap(([name, value]) =>
+    middlewareKinds[kind]?.settings[name]?.read === regexp.read ? value : [],
+  );
 
 /** What a checked middleware guards with. An allowlist of all IPv4 addresses is no guard. */
 export function guardOf({ kind, settings }: SiteMiddleware): Guard | undefined {
   const admitsAll = itemsOf(settings['sourceRange']).some((range) => parseSubnet(range)?.prefix === 0);
-  return admitsAll ? undefined : kinds[kind]?.guard;
+  return admitsAll ? undefined : middlewareKinds[kind]?.guard;
 }
 
 /** Whether an allowlist has this IPv4 address. */

@@ -85,7 +85,7 @@ const serversTransports = {
   },
 };
 
-function fileOf(middlewares: readonly Middleware[], needsTransport: boolean): string {
+export function fileOf(middlewares: readonly Middleware[], needsTransport: boolean): string {
   // Traefik rejects an empty section.
   if (middlewares.length === 0) return '{}';
   const http = { middlewares: Object.fromEntries(middlewares), ...(needsTransport && { serversTransports }) };

@@ -123,7 +123,7 @@ test('an edit that parts a service from its data needs consent', async () => {
   ];
   for (const [what, from, services, risks] of cases) assert.equal((await deploy(services, from)).risks, risks, what);
   const down = { after: withName.after.filter(({ kind }) => kind !== 'Deployment') },
-    before = workloadsIn(withName.after).map((workload) => ({ workload }));
+    before = workloadsIn(withName.after).map((workload) => ({ workload, network: [] }));
   assert.equal(
     (await deploy({ db: service('plain', named('other')) }, down, { before })).risks,
     [left('data')],
