@@ -3,6 +3,8 @@
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { releaseLimits } from '../../../../cluster/limits/releases.ts';
 import { fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { portListText, publicPortsAnnotation } from '../../../../cluster/objects/network/public-ports.ts';
+import type { ServicePort } from '../../../../cluster/objects/types.ts';
 import { rollbackTargetOf } from '../../../../cluster/objects/records/projects/releases.ts';
 import type {
   Operation,
@@ -13,6 +15,7 @@ import type {
 } from '../../../../cluster/objects/records/projects/releases.ts';
 import { hasSwitched, phaseAfter } from './operation.ts';
 import type { Origin } from './origin.ts';
+import type { Manifest } from '../translate/context.ts';
 import { containersPath } from '../translate/deployed.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
@@ -415,12 +418,20 @@ export const changed = (all: Releases, number: number | undefined, fields: Parti
 export function isSame(a: readonly Unit[], b: readonly Unit[]): boolean {
   const objectsIn = (units: readonly Unit[]): unknown =>
     Object.fromEntries(
-      units.map(({ workload, network, schedules = [], sharedNetworks = [] }) => [
+      units.map(({ workload, network = [], schedules = [], sharedNetworks = [] }) => [
         workload.metadata.name,
-        [{ ...fieldsOf(workload['spec']), strategy: null }, network, schedules, sharedNetworks],
+        [{ ...fieldsOf(workload['spec']), strategy: null }, network.map(withoutPublicList), schedules, sharedNetworks],
       ]),
     );
   return sameContent(objectsIn(a), objectsIn(b));
+}
+
+/** Release 0.11.0 listed no public ports, since all were. A list that says the same must not cost a rollback its target. */
+function withoutPublicList(object: Manifest): Manifest {
+  const { [publicPortsAnnotation]: listed, ...others } = object.metadata.annotations ?? {};
+  const isAll = listed === portListText(listAt(object, 'spec.ports') as ServicePort[]);
+  const annotations = isAll ? others : (object.metadata.annotations ?? {});
+  return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
 /** Secrets stay out of the record. They are kept for as long as it names them. */

@@ -44,6 +44,16 @@ const statuses = (all) => all.releases.map((release) => statusOf(all, release));
 const first = succeed(steps.noReleases, 'v1');
 const second = succeed(first, 'v2', 'of-1');
 
+test('a list of public ports that changes nothing for a release of 0.11.0 makes no new one', () => {
+  const spec = { ports: [{ port: 8000, protocol: 'TCP' }] };
+  const published = (annotations) => [
+    unit('web', 'v2', { network: [{ kind: 'Service', metadata: { name: 'web-published', annotations }, spec }] }),
+  ];
+  const old = succeed(first, published(undefined));
+  assert.equal(wayBack(succeed(old, published({ 'shoal.dev/public-ports': '8000/TCP' }))), ['v1']);
+  assert.equal(wayBack(succeed(old, published({ 'shoal.dev/public-ports': 'none' }))), ['v2']);
+});
+
 test('another update strategy makes no new release, so the way back stays', () => {
   const changed = unit('web', 'v2');
   changed.workload.spec.strategy = { type: 'RollingUpdate' };
