@@ -56,6 +56,7 @@ export const dataRemedies: Remedies = {
   'credential-changed': saying(
     "Keep the released value, or change it in the running program first. If the chart keeps it with lookup, that may be the reason: helm template can't look anything up, and draws a new value.",
   ),
+  'hidden-volume': saying('Back the data up, then mount the volume at /var/lib/postgresql/data.'),
   'local-data': ({ subject }) => [
     {
       culprit: [subject, `${podSpecPathOf(subject)}.volumes`],

@@ -8,7 +8,7 @@ import type { LabelSelector, PodSpec, Service } from '../../cluster/objects/type
 import type { ObjectInput } from '../../sdk/client.ts';
 import { impactsOn, verdict } from '../../sdk/rehearsal.ts';
 import type { Rehearsal } from '../../sdk/rehearsal.ts';
-import { localDataAnnotation, runsDurableDatabase } from '../../cluster/objects/kinds/pod-data.ts';
+import { hidesPostgresVolume, localDataAnnotation, runsDurableDatabase } from '../../cluster/objects/kinds/pod-data.ts';
 import { causeAt, findsNoNode } from '../scenario/runner/cause.ts';
 import type { Cause, CauseKind } from '../scenario/runner/cause.ts';
 import type { ScenarioResult, Symptom, SymptomKind } from '../scenario/runner/result.ts';
@@ -161,7 +161,7 @@ export function rehearsed({ applications, trials }: Rehearsal, { objects, hasRea
     const workload = byId(objects, object);
     const spec = workload && templateOf(workload)?.spec;
     if (workload === undefined || spec === undefined || ready === 0 || workload.kind === 'Job') return [];
-    return impactsOn(object, trials).flatMap(({ trial: { failure }, outcome }): Observation[] => {
+    const impacts = impactsOn(object, trials).flatMap(({ trial: { failure }, outcome }): Observation[] => {
       const found = (
         rule: Rule,
         severity: Severity,
@@ -193,8 +193,19 @@ export function rehearsed({ applications, trials }: Rehearsal, { objects, hasRea
       const isLost = outcome.timeline.some((sample) => sample.ready === 0);
       return replicas === 1 && isLost ? found('single-replica', 'note', 'single-replica') : [];
     });
+    return hidesPostgresVolume(spec) ? [hiddenVolume(object, workload), ...impacts] : impacts;
   });
 }
+
+const hiddenVolume = (object: string, workload: ObjectInput): Observation => ({
+  rule: 'data',
+  severity: 'warning',
+  object,
+  cause: causeAt('hidden-volume', workload),
+  message:
+    `On Kubernetes, ${titleOf(workload)} loses its data when its container restarts: its image's VOLUME ` +
+    '/var/lib/postgresql/data hides the volume mounted above it',
+});
 
 const staysOnDeadNode = ({ tolerations = [] }: PodSpec): boolean =>
   tolerations.some(

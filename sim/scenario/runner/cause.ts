@@ -111,6 +111,7 @@ type DataCause =
   | 'mount-read-only'
   | 'path-setting'
   | 'credential-changed'
+  | 'hidden-volume'
   | 'local-data';
 
 /** Configuration mistakes that are found by reading or rehearsing the manifests. */
