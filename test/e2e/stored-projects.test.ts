@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { until } from '../until.ts';
 import { needingCompose } from './compose/desk.ts';
 import { patienceMs } from './host-cluster.ts';
-import { readNote, runningPods } from './stored/project-sample.ts';
+import { keepPortPublic, readNote, runningPods } from './stored/project-sample.ts';
 import { inParallel, samplesDir, withSample } from './stored/sample.ts';
 
 const versions = readdirSync(samplesDir).flatMap((name) => /^([\d.]+)-project\.tar\.gz$/.exec(name)?.[1] ?? []);
@@ -21,6 +21,7 @@ inParallel(
     `the project and the worker of ${version} keep their pods and data, and a deployment keeps the containers`,
   (version) =>
     withSample(`${version}-project`, { docker: true }, async (sample) => {
+      keepPortPublic(sample);
       await Promise.all([sample.start('member'), sample.start('worker')]);
       const pods = await until('the pods', () => runningPods(sample), patienceMs);
       const stored = JSON.parse(readFileSync(join(sample.dir, 'pods.json'), 'utf8'));

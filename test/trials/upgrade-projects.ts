@@ -12,7 +12,7 @@ import { join, resolve } from 'node:path';
 import * as assert from 'uvu/assert';
 import { previousRelease, thisRelease } from '../../cluster/release.ts';
 import { patienceMs, shoalCommand } from '../e2e/host-cluster.ts';
-import { fillCluster, readNote, runningPods } from '../e2e/stored/project-sample.ts';
+import { fillCluster, keepPortPublic, readNote, runningPods } from '../e2e/stored/project-sample.ts';
 import { withPeers } from '../e2e/stored/sample.ts';
 import { until } from '../until.ts';
 import { say } from './guestbook/stage.ts';
@@ -53,6 +53,7 @@ async function upgrade(peers, version) {
   await peers.stop('member');
   for (const name of ['member', 'worker']) assert.is((await check(name)).code, 0, `the stopped ${name} is refused`);
 
+  keepPortPublic(peers);
   peers.useCommand(shoalCommand);
   await Promise.all([peers.start('member'), peers.start('worker')]);
   await until('both nodes to run this release', () => runsThisRelease(peers), patienceMs);

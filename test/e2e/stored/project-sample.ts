@@ -33,6 +33,12 @@ secrets:
   key: {file: ./key}
 `;
 
+/** A deployment stops until the file says who may connect to a port that an earlier release has opened to everyone. */
+export function keepPortPublic({ dir }) {
+  const path = join(dir, 'shop/compose.yaml');
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"8000:8080"', '"0.0.0.0:8000:8080"'));
+}
+
 /** The uid of each pod, and the id of its container. Throws unless all are ready. */
 export async function runningPods(peers) {
   const { items } = JSON.parse(await peers.kubectl('member', 'get', 'pods', '--all-namespaces', '-o', 'json'));
