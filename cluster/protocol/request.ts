@@ -22,6 +22,9 @@ export interface UserInfo {
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** Lets peers refuse commands that are too old. Those before 0.12.0 don't send it. `User-Agent` names the field manager. */
+export const versionHeader = 'shoal-version';
+
 export interface ApiRequest {
   /** Set by the peer when it continues a request that takes several commands. */
   readonly progress?: Progress | undefined;

@@ -2,13 +2,11 @@
 
 import http from 'node:http';
 import https from 'node:https';
+import { versionHeader } from '../../cluster/protocol/request.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import { startRequest } from '../host/http/request.ts';
 import { tlsOptions } from '../host/http/trust.ts';
 import type { Endpoint } from './kubeconfig.ts';
-
-/** Lets a later release's peers refuse commands that are too old. `User-Agent` is taken: it names the field manager. */
-const versionHeader = 'shoal-version';
 
 /** `server` may have a path of its own, as behind a gateway. The caller ends the request. */
 export function openRequest(

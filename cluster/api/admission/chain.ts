@@ -22,6 +22,7 @@ import { withholdRoutes } from './foreign-guards.ts';
 import { attachMiddlewares, checkMiddlewares } from './middlewares.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { pinNamespaceImages } from './namespace-images.ts';
+import { checkOldCommand } from './old-commands.ts';
 import { nodeRestriction, restrictedNode } from './noderestriction.ts';
 import { mutatingVeto, mutatingWebhooks, newRounds } from './mutatingwebhooks.ts';
 import type { Rounds } from './mutatingwebhooks.ts';
@@ -73,6 +74,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
   { name: 'ForeignGuards', mutate: withholdRoutes },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
+  { name: 'OldCommands', validate: checkOldCommand },
   { name: 'Previews', validate: checkPreview },
   { name: 'Protection', validate: checkProtection },
   { name: 'ClosedNamespaces', validate: checkClosedNamespace },
