@@ -10,6 +10,7 @@ import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { createIn } from '../../client/requests.ts';
 import { refuseNewerWorkloads, switchClaims } from './namespace-switch.ts';
+import { lostGuardLines, withoutOpenedPorts } from './exposure.ts';
 import { removeNewerSchedules } from './newer-schedules.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { GroupRequest, RestoreRequest } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -48,13 +49,15 @@ export interface Restore {
 /** `beforeChanges` runs once everything is known to be restorable, and may reject to stop there. */
 export async function restoreInto(restore: Restore, beforeChanges: () => Promise<void>): Promise<void> {
   const { client, opened, source, target } = restore;
-  const { objects, leftOut } = namespaceObjects(opened.backup.state, source, target);
+  const { objects: asSaved, leftOut } = namespaceObjects(opened.backup.state, source, target);
+  const objects = restore.isOwn ? asSaved : await withoutOpenedPorts(client, target, asSaved, restore.print);
   const claims = list<PersistentVolumeClaim>(opened.backup.state, storage.claims, source).filter(
     (claim) => controllerOf(claim)?.kind !== 'Pod',
   );
   const failures: string[] = [];
   const group = restore.isOwn ? null : await planInPlace(restore, objects, claims);
   const variables = await find(client, `/api/v1/namespaces/${target}/secrets/${storedSecretName}`);
+  for (const line of await lostGuardLines(client, target, objects)) restore.print(line);
   await beforeChanges();
   async function putObjects(): Promise<KubeObject[]> {
     if (!restore.isOwn) await removeNewerSchedules(client, target, opened.backup.state, restore.print);

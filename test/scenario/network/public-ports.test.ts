@@ -8,7 +8,7 @@ import { formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { withoutReopening } from '../../../runtime/admin/deploy/changes/port-access.ts';
 import { listPublicPorts } from '../../../runtime/admin/ingress/installation.ts';
-import { composeFile, withShop } from '../workloads/deployed-shop.ts';
+import { backUp, composeFile, restore, withShop } from '../workloads/deployed-shop.ts';
 
 const port = (number, ip) => ({ target: number, published: String(number), protocol: 'tcp', host_ip: ip });
 const mailWith = (tag, ...ports) => composeFile({ mail: { image: `shop/app:${tag}`, ports } });
@@ -57,6 +57,23 @@ test('a port of the old default stops deployments, and only their automatic roll
     assert.is(shop.tagsOf('mail'), '1');
     assert.is(audiences(shop), '25 public, 143 private');
     await shop.succeeds('deploy', mailWith(2, ports[0], port(143)));
+  });
+});
+
+test('a restore of an old backup opens no port that has been closed or removed since', () => {
+  const ports = [25, 143, 993].map((number) => port(number, '0.0.0.0'));
+  return withShop(mailWith(1, ...ports), async (shop) => {
+    await makeOld(shop);
+    await shop.succeeds(backUp);
+    await shop.succeeds('deploy', mailWith(1, ports[0], port(143, '10.0.0.1')));
+    await makeOld(shop);
+    assert.match(await shop.succeeds(restore), 'only private networks may connect to 993/TCP');
+    assert.is(audiences(shop), '25 oldDefault, 143 oldDefault, 993 private');
+
+    await shop.succeeds('deploy', mailWith(1, ports[0], port(143, '10.0.0.1')));
+    assert.is(audiences(shop), '25 public, 143 private');
+    await shop.succeeds(restore);
+    assert.is(audiences(shop), '25 public, 143 private, 993 private');
   });
 });
 

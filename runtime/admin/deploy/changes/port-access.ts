@@ -94,25 +94,29 @@ export function portRefusals({ project, units, known, level }: PortCheck): strin
 }
 
 /**
- * The units of an earlier release, changed so that they open no port which is private among the `present` objects. The
- * old default keeps only the ports that it has there.
+ * A load balancer of an earlier release, changed so that it opens no port which is private among the `present` objects.
+ * The old default keeps only the ports that it has there.
  */
-export function withoutReopening(units: readonly Unit[], present: Objects): Unit[] {
+export function narrowedTo(present: Objects, service: Service): Service {
   const now = audiencesIn(present);
-  function narrowed(service: Service): Manifest {
-    const nowOf = (port: ServicePort): Audience | undefined => now.get(nameOfPort(port));
-    const old = portsFor(service, 'oldDefault');
-    const open = [
-      ...portsFor(service, 'public').filter((port) => nowOf(port) !== 'private'),
-      ...old.filter((port) => nowOf(port) === 'public'),
-    ];
-    const stillOld = old.filter((port) => nowOf(port) === 'oldDefault');
-    return withAt(service, 'metadata.annotations', {
-      ...service.metadata.annotations,
-      [publicPortsAnnotation]: portListText(open),
-      ...(stillOld.length > 0 && { [oldPublicPortsAnnotation]: portListText(stillOld) }),
-    }) as unknown as Manifest;
-  }
+  const nowOf = (port: ServicePort): Audience | undefined => now.get(nameOfPort(port));
+  const old = portsFor(service, 'oldDefault');
+  const open = [
+    ...portsFor(service, 'public').filter((port) => nowOf(port) !== 'private'),
+    ...old.filter((port) => nowOf(port) === 'public'),
+  ];
+  const stillOld = old.filter((port) => nowOf(port) === 'oldDefault');
+  const { [oldPublicPortsAnnotation]: _, ...others } = service.metadata.annotations ?? {};
+  return withAt(service, 'metadata.annotations', {
+    ...others,
+    [publicPortsAnnotation]: portListText(open),
+    ...(stillOld.length > 0 && { [oldPublicPortsAnnotation]: portListText(stillOld) }),
+  });
+}
+
+/** The units of an earlier release, with their load balancers narrowed to the `present` objects. */
+export function withoutReopening(units: readonly Unit[], present: Objects): Unit[] {
+  const narrowed = (service: Service): Manifest => narrowedTo(present, service) as unknown as Manifest;
   return units.map((unit) => ({
     ...unit,
     network: unit.network.map((object) => balancersIn([object]).map(narrowed)[0] ?? object),
