@@ -29,6 +29,7 @@ function chainOf(shop) {
 
 test('a new domain from labels and a lost guard need consent, and a guard that lets a stranger in fails', () =>
   withShop(composeFile({}), async (shop) => {
+    await shop.cluster.reportPodNetworks();
     assert.match(await shop.fails('deploy --yes', site('lan,sso,note')), `web would be served at ${host}`);
     const said = await shop.succeeds('deploy --confirm shop', site('lan,sso,note'));
     assert.match(said, `it guards ${host} by allowlist, sign-in`);
