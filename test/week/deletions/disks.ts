@@ -2,6 +2,8 @@
 // deleted volumes.
 
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { runningBackups } from '../../../cluster/state/backups/snapshot-order.ts';
+import { claimOfTask } from '../../../cluster/state/backups/volume-tasks.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { roomOn } from '../../../sim/world/ports/room.ts';
@@ -47,12 +49,20 @@ export function createDisks(cluster, { diskGiB, hourMs = 3_600_000 }, log) {
         .map(({ sizeBytes }) => sizeBytes),
     );
 
+  /** A point needs room for the image of a replicated volume, although a simulated one takes none. */
+  const imageBytes = ({ name }) =>
+    total(
+      runningBackups(cluster.state())
+        .filter(({ node }) => node === name)
+        .map((task) => recordOf(cluster.state(), claimOfTask(cluster.state(), task)?.spec.volumeName)?.sizeBytes ?? 0),
+    );
+
   function judgeErasure(machine, volume) {
     const data = deleted.find((each) => each.volume === volume);
     if (data === undefined || isMeantToGo(data)) return;
     if (mayExpire(data)) return log(`# ${data.claim} has expired on ${machine.name}`);
     const isFilling = cluster.loop.now() - (lastWriteMs.get(machine) ?? -Infinity) < lagMs;
-    const left = machine.engine.freeBytes() - promisedBytes(machine);
+    const left = machine.engine.freeBytes() - promisedBytes(machine) - imageBytes(machine);
     const what = `${machine.name} has erased ${data.claim}`;
     log(`# ${what}, with ${Math.round(left / mebibyte)} MiB to spare`);
     demand(left < (isFilling ? 4 : 2) * thresholdOf(machine), 'deleted/erased', `${what}, although it had room`);
