@@ -68,6 +68,7 @@ services:
     deploy:
       replicas: 3
       endpoint_mode: dnsrr
+      labels: {traefik.enable: 'true', traefik.http.routers.site.rule: 'Host(`labels.example.com`)', traefik.http.services.site.loadbalancer.server.port: '81'}
       placement: {constraints: [node.hostname==a]}
       restart_policy: {condition: on-failure, max_attempts: 2}
       update_config: {order: stop-first, parallelism: 2, failure_action: rollback, monitor: 30s}
