@@ -14,11 +14,13 @@ export interface Pauses {
   /** Whether a pod of the namespace has restarted, and no room has been made since. */
   isRunaway(namespace: string, unit: SpaceUnit): boolean;
   /** The pause of a pod that is being stopped. `earlier` has its namespace's recent stops. */
-  next(namespace: string, unit: SpaceUnit, earlier: readonly ReachedLimit[]): number;
+  next(pod: StoppedPod, unit: SpaceUnit, earlier: readonly ReachedLimit[]): number;
   /** The pause of a pod that has now ended, lengthened for the reserve that went since its restart. */
   final(hold: ReachedLimit, space: DiskSpace): number;
   isOver(hold: ReachedLimit, space: DiskSpace, wallMs: number): boolean;
 }
+
+type StoppedPod = Pick<ReachedLimit, 'namespace' | 'uid'>;
 
 export function createPauses(limits: () => readonly ReachedLimit[]): Pauses {
   /** The room at the restart of a namespace's pod. Null if more than the reserve has been free since. */
@@ -36,11 +38,12 @@ export function createPauses(limits: () => readonly ReachedLimit[]): Pauses {
     }
   }
 
-  function next(namespace: string, unit: SpaceUnit, earlier: readonly ReachedLimit[]): number {
+  function next({ namespace, uid }: StoppedPod, unit: SpaceUnit, earlier: readonly ReachedLimit[]): number {
     const { holdMsMin, holdMsMax, runawayHoldMsMax } = sharingLimits;
     const hadRoom = roomAtRestart.get(keyOf(namespace, unit)) === null;
-    const doubled = earlier.map(({ pauseMs = 0 }) => 2 * pauseMs);
-    return Math.min(hadRoom ? holdMsMax : runawayHoldMsMax, Math.max(holdMsMin, ...doubled));
+    // A pod that hasn't restarted yet must soon get its chance to clean up, whatever another has done.
+    const msMaxAfter = (stop: ReachedLimit): number => (hadRoom || stop.uid !== uid ? holdMsMax : runawayHoldMsMax);
+    return Math.max(holdMsMin, ...earlier.map((stop) => Math.min(msMaxAfter(stop), 2 * (stop.pauseMs ?? 0))));
   }
 
   function final(hold: ReachedLimit, space: DiskSpace): number {
@@ -48,6 +51,7 @@ export function createPauses(limits: () => readonly ReachedLimit[]): Pauses {
     const key = keyOf(hold.namespace, unit);
     const taken = Math.max(0, (roomAtRestart.get(key) ?? 0) - roomOn(unit, space));
     roomAtRestart.delete(key);
+    if (taken === 0) return Math.min(sharingLimits.holdMsMax, hold.pauseMs ?? 0);
     const doublings = Math.floor((sharingLimits.holdDoublingsPerReserve * taken) / reserveSize(unit, space));
     return Math.min(sharingLimits.runawayHoldMsMax, (hold.pauseMs ?? 0) * 2 ** doublings);
   }

@@ -10,6 +10,7 @@ import type { DiskSpace, SpaceUnit } from '../../../cluster/ports/disk-space.ts'
 import type { HostServices, PeerServices } from '../../core/services.ts';
 import type { PodContext, Trouble } from '../pod/context.ts';
 import { graceMs } from '../pod/facts.ts';
+import { isCritical } from '../pressure/conditions.ts';
 import { runningIn } from '../pressure/memory-tracker.ts';
 import type { Culprit } from './disk-growth.ts';
 import { createPauses, unitOf } from './disk-pauses.ts';
@@ -48,9 +49,11 @@ export function createWriterStops(
   const { pressure } = host.ports;
   const endings = new Map<string, Ending>();
   const pauses = createPauses(reports.all);
+  let neighbourSeenAtMs = services.nowMs();
   const holds = (): ReachedLimit[] => reports.all().filter(isHeld);
 
   function stop(pods: readonly PodContext[], { growth, isEphemeral }: Culprit, unit: SpaceUnit): void {
+    neighbourSeenAtMs = services.nowMs();
     const earlier = reports.all().filter(({ resource }) => resource === unit);
     for (const facts of pods) {
       const { pod } = facts;
@@ -65,7 +68,7 @@ export function createWriterStops(
         reports.add(report);
         evict(facts, growth, unit);
       } else {
-        reports.add({ ...report, pauseMs: pauses.next(namespace, unit, own), isHeld: true });
+        reports.add({ ...report, pauseMs: pauses.next(report, unit, own), isHeld: true });
         parts.recorder.event(pod, 'Warning', 'FillingDisk', holdOf(uid)?.message ?? '');
         parts.pods.get(uid)?.hold(holdOf(uid));
       }
@@ -120,11 +123,23 @@ export function createWriterStops(
     parts.pods.get(uid)?.hold(holdOf(uid));
   }
 
+  /** A pause protects nobody once the other namespaces have left. The wait outlasts their restarts and updates. */
+  function isDeserted({ namespace }: ReachedLimit): boolean {
+    const hasNeighbour = parts.pods
+      .values()
+      .filter((actor) => actor.holdsResources())
+      .map((actor) => actor.context().pod)
+      .some((pod) => pod.metadata.namespace !== namespace && !isCritical(pod));
+    if (hasNeighbour) neighbourSeenAtMs = services.nowMs();
+    return services.nowMs() - neighbourSeenAtMs >= sharingLimits.holdMsMax;
+  }
+
   function advance(space: DiskSpace): ReadonlySet<SpaceUnit> {
     for (const [uid, ending] of endings) advanceEnding(uid, ending, space);
     const restarted = new Set<SpaceUnit>();
     for (const hold of holds()) {
-      const isDue = pauses.isOver(hold, space, services.wallMs()) && !endings.has(hold.uid);
+      const isOver = isDeserted(hold) || pauses.isOver(hold, space, services.wallMs());
+      const isDue = isOver && !endings.has(hold.uid);
       if (!isDue && parts.mayRun(hold.uid)) continue;
       reports.add({ ...hold, isHeld: undefined });
       parts.pods.get(hold.uid)?.hold(undefined);

@@ -4,7 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pressureRejection } from '../../../../../actors/agents/pressure/conditions.ts';
 import { culpritOf } from '../../../../../actors/agents/sharing/disk-growth.ts';
-import { resources } from '../../../../../cluster/objects/objects.ts';
+import { createPauses } from '../../../../../actors/agents/sharing/disk-pauses.ts';
+import { deleteOp, resources } from '../../../../../cluster/objects/objects.ts';
 import { reachedLimitsOn } from '../../../../../cluster/objects/records/nodes/reached-limits.ts';
 import { list } from '../../../../../cluster/state/query.ts';
 import { startNode } from './node.ts';
@@ -239,6 +240,48 @@ test('a long pause ends when room is made, and the next is short again', () => {
   assert.is(line('logs', 'db'), `${running}(2)`);
   writeUntil('logs', waiting, { logs: 100 });
   write({}, 3);
+  assert.is(pauseOf(node), '10 min');
+});
+
+/** The pod `logs/db` has restarted once in vain, and now waits for hours. */
+function startLongPause() {
+  const node = startDisk('shop', 'logs');
+  node.writeUntil('logs', waiting, { logs: 100 });
+  node.writeUntil('logs', 'main=running', {});
+  node.writeUntil('logs', waiting, { logs: 100 });
+  node.write({}, 3);
+  assert.match(pauseOf(node), / [hd]$/);
+  return node;
+}
+
+test('a long pause ends ten minutes after the last neighbour has left', () => {
+  const { world, line } = startLongPause();
+  const [neighbour] = list(world.state, resources.pods, 'shop');
+  world.write([deleteOp(resources.pods, neighbour)]);
+  world.run(590_000);
+  assert.is(line('logs', 'db'), `${stopped}(1)`);
+  world.run(30_000);
+  assert.is(line('logs', 'db'), `${running}(2)`);
+});
+
+test("a pod's first pause is short, however long another pod of its namespace waits", () => {
+  const held = { resource: 'bytes', namespace: 'shop', uid: 'logs', pauseMs: 3 * 86_400_000, isHeld: true };
+  const pauses = createPauses(() => [held]);
+  const pauseMsOf = (uid) => pauses.next({ namespace: 'shop', uid }, 'bytes', [held]);
+  assert.equal(['db', 'logs'].map(pauseMsOf), [600_000, 6 * 86_400_000]);
+});
+
+test('a restart that costs none of the reserve is followed by ten minutes at most', () => {
+  const node = startLongPause();
+  skip(node.world, 86_400_000);
+  node.writeUntil('logs', 'main=running', {});
+  node.write({}, 1);
+  const freeMib = node.disk.freeMib;
+  node.write({ logs: -600 }, 0.1);
+  node.write({}, 1);
+  node.writeUntil('logs', waiting, { logs: 20 });
+  node.write({}, 3);
+  assert.ok(node.disk.freeMib >= freeMib, `${node.disk.freeMib} of ${freeMib} MiB are left`);
   assert.is(pauseOf(node), '10 min');
 });
 
