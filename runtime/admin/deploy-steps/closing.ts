@@ -11,10 +11,12 @@ import type { Neighbours } from '../../../cluster/state/projects/deploy-facts.ts
 import type { Client } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
 import { readChoices, remember } from '../deploy/live/choices.ts';
+import { listIfAllowed } from '../deploy/preflight/preflight.ts';
 import type { Releases } from '../deploy/releases/releases.ts';
 import { askDeployFacts } from '../deploy/surroundings.ts';
 import { isOurs, serviceOf, workloadsIn } from '../deploy/live/installed.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
+import { defaultClassAnnotation, ingressClass } from '../ingress/manifest.ts';
 import type { DeployFlags } from './flags.ts';
 import type { NextRelease } from './release.ts';
 import { warn } from './report.ts';
@@ -47,10 +49,23 @@ export async function planClosing(client: Client, next: NextRelease, flags: Depl
   if (!isDue || (asks && isForRun === true)) return stays;
   if (hasNeighbours && !isEnforced)
     warn(`no node has a pod network, so other projects can reach the services of ${namespace}; see \`shoal doctor\``);
+  if (hasNeighbours && isEnforced) await warnOfOtherIngress(client, next);
   if (!asks) return { closes: true, losses: [] };
   const losses = closingLosses(namespace, await client.request('GET', `${deployFactsPath}/${namespace}/neighbours`));
   if (flags.dryRun === true) computer().console.log(['This needs your consent:', ...losses].join('\n  '));
   return { closes: true, losses };
+}
+
+/** A closed project admits only Shoal's own ingress. */
+async function warnOfOtherIngress(client: Client, { plan, whole }: NextRelease): Promise<void> {
+  if (!whole.units.some(({ network }) => network.some(({ kind }) => kind === 'Ingress'))) return;
+  const classes = await listIfAllowed(client, ingressClass);
+  const chosen = classes?.find(({ metadata }) => metadata.annotations?.[defaultClassAnnotation] === 'true');
+  if (chosen === undefined || chosen.metadata.name === ingressClass.metadata.name) return;
+  warn(
+    `the ingress controller ${chosen.metadata.name} reaches ${plan.namespace} only if the controller's namespace has ` +
+      `the label ${reachesAllLabel}=true`,
+  );
 }
 
 function closingLosses(namespace: string, { mentions, unnamedCount, isComplete }: Neighbours): string[] {

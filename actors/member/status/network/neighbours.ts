@@ -3,10 +3,13 @@
 import { namesIn } from '../../../../cluster/api/access/podreferences.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
+import { podTemplateOf } from '../../../../cluster/objects/kinds/pod-images.ts';
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
 import { admittedBy, everyNamespace, reachesAll } from '../../../../cluster/objects/network/closed-namespace.ts';
 import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
+import { offlineAnnotation } from '../../../../cluster/objects/records/backups/drill-record.ts';
 import { previewOf } from '../../../../cluster/objects/records/previews.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
@@ -21,12 +24,12 @@ const searchedCharactersMax = 16 * 2 ** 20;
 export function* neighboursOf(state: State, name: string): Generator<string> {
   const admitted = admittedBy(namespaceNamed(state, name));
   if (admitted.includes(everyNamespace)) return;
-  const exempt = new Set([name, 'kube-system', ingressNames.namespace, ...admitted]);
+  const exempt = new Set([name, ingressNames.namespace, ...admitted]);
   for (const namespace of list(state, resources.namespaces)) {
     const other = namespace.metadata.name;
     // A preview reaches no other project anyway.
     if (exempt.has(other) || reachesAll(namespace) || previewOf(namespace) !== null) continue;
-    if (livePods(state, other).length > 0) yield other;
+    if (clientsIn(state, other).next().done !== true) yield other;
   }
 }
 
@@ -53,12 +56,20 @@ export function findMentions(state: State, name: string): { mentions: Mention[];
   return { mentions, isComplete: true };
 }
 
-const livePods = (state: State, namespace: string): Pod[] =>
-  list<Pod>(state, resources.pods, namespace).filter((pod) => !isEnded(pod));
+/** The pods that run, and those that would: a nightly job or a stopped service has none just now. */
+function* clientsIn(state: State, namespace: string): Generator<Pod> {
+  for (const pod of list<Pod>(state, resources.pods, namespace)) {
+    // A drill's pod has no network.
+    if (!isEnded(pod) && pod.metadata.annotations?.[offlineAnnotation] === undefined) yield pod;
+  }
+  for (const resource of [resources.cronJobs, resources.deployments, workloads.statefulSets]) {
+    for (const workload of list(state, resource, namespace)) yield podTemplateOf(workload) as Pod;
+  }
+}
 
 /** What the namespace's pods are given: commands, variables and files, and the targets of its ExternalName Services. */
 function* settingsIn(state: State, namespace: string): Generator<string> {
-  const pods = livePods(state, namespace);
+  const pods = [...clientsIn(state, namespace)];
   for (const { spec } of pods) {
     for (const { command = [], args = [], env = [] } of [...(spec.initContainers ?? []), ...spec.containers])
       yield [...command, ...args, ...env.map(({ value }) => value)].join(' ');
