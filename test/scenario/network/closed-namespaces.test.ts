@@ -7,6 +7,7 @@ import { podsToTry } from '../../../actors/agents/paths/targets.ts';
 import { contains } from '../../../cluster/objects/values/ipv4.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { namespaceObjects } from '../../../runtime/admin/backup/namespace-objects.ts';
+import { defaultClassAnnotation, ingressClass } from '../../../runtime/admin/ingress/manifest.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 
 const web = { image: 'shop/web:1', expose: ['80'] };
@@ -113,6 +114,17 @@ test('services on one external network reach each other, and a rollback takes a 
     assert.equal(clientsOf('shop-b/web'), ['shop-b']);
   }));
 
+test('a service that its file keeps from its siblings is still reached on the network that the file shares', () =>
+  withProjects(async ({ connects, deploy }) => {
+    const on = (network) => ({ ...web, networks: { [network]: null } });
+    const networks = { default: {}, bus: { name: 'bus', internal: true } };
+    await deploy('shop', { web: on('bus'), cache: on('default') }, networks);
+    await deploy('shop-b', { web: on('bus') }, { bus: { name: 'bus', external: true } });
+    await deploy('shop-c');
+    const clients = ['shop/cache', 'shop-b/web', 'shop-c/web'].filter((each) => connects(each, 'shop/web'));
+    assert.equal([clients, connects('shop/web', 'shop-b/web')], [['shop-b/web'], true]);
+  }));
+
 test('a project of an older release closes at its next deployment, with consent if it has neighbours', () =>
   withProjects(async ({ client, close, closedAs, connects, deploy, fails, problem, sleep, succeeds }) => {
     await close('shop', null);
@@ -159,6 +171,27 @@ test('a project closes only once the upgrade is finished, so that older peers an
     },
     { isOld: true },
   ));
+
+test('a nightly job and an ingress controller of your own are named before a project closes', () =>
+  withProjects(async ({ client, close, deploy, fails }) => {
+    await close('shop', null);
+    const containers = [{ name: 'dump', image: 'shop/web:1', args: ['pg_dump', '-h', 'db.shop'] }];
+    const template = { spec: { restartPolicy: 'Never', containers } };
+    await client.create({
+      apiVersion: 'batch/v1',
+      kind: 'CronJob',
+      metadata: { namespace: 'kube-system', name: 'dump' },
+      spec: { schedule: '0 3 * * *', suspend: true, jobTemplate: { spec: { template } } },
+    });
+    assert.match(await fails('deploy --yes', projectFile('shop')), 'the settings of kube-system mention db.shop\n');
+
+    const site = (name) => deploy(name, { web: { ...web, 'x-shoal': { domain: `${name}.example.com` } } });
+    assert.not.match(await site('shop-b'), 'reaches-all');
+    await client.delete(ingressClass);
+    const metadata = { name: 'nginx', annotations: { [defaultClassAnnotation]: 'true' } };
+    await client.create({ ...ingressClass, metadata, spec: { controller: 'k8s.io/ingress-nginx' } });
+    assert.match(await site('shop-c'), /controller nginx reaches shop-c only if .* shoal.dev\/reaches-all=true/);
+  }));
 
 test('a namespace that is closed both ways keeps out other projects, except those that are listed', () =>
   withProjects(async ({ close, connects, deploy, openTo, policies }) => {

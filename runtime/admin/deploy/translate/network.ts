@@ -20,6 +20,7 @@ import {
 } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { extensionOf } from './keys.ts';
+import { joinersOf } from './shared-networks.ts';
 import { portName, publicHostOf, publishedOf, publishingServicesOf } from './published-ports.ts';
 import type { Published } from './published-ports.ts';
 import type { ComposeService } from './project.ts';
@@ -278,9 +279,10 @@ function policyOf(context: ServiceContext, { published, webPort, routed }: Reach
   const isInternal = own.every(({ internal }) => internal === true);
   if (neighbours.length === all.length && !isInternal) return [];
   const values = neighbours.map(([name]) => objectName(name)).sort();
-  const peers = [serviceLabel, runOfLabel].map((key) => ({
+  const siblings = [serviceLabel, runOfLabel].map((key) => ({
     podSelector: { matchLabels: { [managedByLabel]: manager }, matchExpressions: [{ key, operator: 'In', values }] },
   }));
+  const peers = [...siblings, ...joinersOf(context)];
   const ports = unlessEmpty([
     ...published.map(({ targetPort: port, protocol }) => ({ port, protocol })),
     ...(webPort === undefined ? [] : [{ port: webPortName, protocol: 'TCP' }]),
