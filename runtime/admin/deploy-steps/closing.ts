@@ -47,23 +47,26 @@ export async function planClosing(client: Client, next: NextRelease, flags: Depl
   const { isDue = false, isInUse = false, hasNeighbours = false, isEnforced = true } = facts.isolation ?? {};
   const asks = isInUse && hasNeighbours && !hasBoundaries;
   if (!isDue || (asks && isForRun === true)) return stays;
-  if (hasNeighbours && !isEnforced)
-    warn(`no node has a pod network, so other projects can reach the services of ${namespace}; see \`shoal doctor\``);
-  if (hasNeighbours && isEnforced) await warnOfOtherIngress(client, next);
+  if (hasNeighbours) await warnOfLimits(client, next, isEnforced);
   if (!asks) return { closes: true, losses: [] };
   const losses = closingLosses(namespace, await client.request('GET', `${deployFactsPath}/${namespace}/neighbours`));
   if (flags.dryRun === true) computer().console.log(['This needs your consent:', ...losses].join('\n  '));
   return { closes: true, losses };
 }
 
-/** A closed project admits only Shoal's own ingress. */
-async function warnOfOtherIngress(client: Client, { plan, whole }: NextRelease): Promise<void> {
+/** Closing needs a pod network, and a closed project admits only Shoal's own ingress. */
+async function warnOfLimits(client: Client, { plan, whole }: NextRelease, isEnforced: boolean): Promise<void> {
+  const { namespace } = plan;
+  if (!isEnforced)
+    return warn(
+      `no node has a pod network, so other projects can reach the services of ${namespace}; see \`shoal doctor\``,
+    );
   if (!whole.units.some(({ network }) => network.some(({ kind }) => kind === 'Ingress'))) return;
   const classes = await listIfAllowed(client, ingressClass);
   const chosen = classes?.find(({ metadata }) => metadata.annotations?.[defaultClassAnnotation] === 'true');
   if (chosen === undefined || chosen.metadata.name === ingressClass.metadata.name) return;
   warn(
-    `the ingress controller ${chosen.metadata.name} reaches ${plan.namespace} only if the controller's namespace has ` +
+    `the ingress controller ${chosen.metadata.name} reaches ${namespace} only if the controller's namespace has ` +
       `the label ${reachesAllLabel}=true`,
   );
 }

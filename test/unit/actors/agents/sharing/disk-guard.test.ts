@@ -272,17 +272,19 @@ test("a pod's first pause is short, however long another pod of its namespace wa
 });
 
 test('a restart that costs none of the reserve is followed by ten minutes at most', () => {
-  const node = startLongPause();
-  skip(node.world, 86_400_000);
-  node.writeUntil('logs', 'main=running', {});
-  node.write({}, 1);
-  const freeMib = node.disk.freeMib;
-  node.write({ logs: -600 }, 0.1);
-  node.write({}, 1);
-  node.writeUntil('logs', waiting, { logs: 20 });
-  node.write({}, 3);
-  assert.ok(node.disk.freeMib >= freeMib, `${node.disk.freeMib} of ${freeMib} MiB are left`);
-  assert.is(pauseOf(node), '10 min');
+  const spaceWith = (freeMib) => ({
+    free: { bytes: freeMib * mib },
+    reserve: { bytes: 0 },
+    capacity: { bytes: 10_000 * mib },
+    threshold: { bytes: 1_000 * mib },
+  });
+  function pauseMsWith(freeMib) {
+    const stop = { resource: 'bytes', namespace: 'shop', uid: 'db', pauseMs: 3_600_000 };
+    const pauses = createPauses(() => [stop]);
+    pauses.observe(spaceWith(100));
+    return pauses.final({ ...stop, pauseMs: pauses.next(stop, 'bytes', [stop]) }, spaceWith(freeMib));
+  }
+  assert.equal([100, 99].map(pauseMsWith), [600_000, 7_200_000]);
 });
 
 test('a writer that takes all it can at each restart leaves its neighbours some room each time', () => {
