@@ -4,7 +4,7 @@ import { conditionOf, isReady, withCondition } from '../../cluster/objects/condi
 import { keyOf, resources, updateOp } from '../../cluster/objects/objects.ts';
 import {
   databaseFileGlobs,
-  scratchAnnotation,
+  scratchPathsIn,
   strayDatabaseCondition,
   strayDatabasesAmong,
 } from '../../cluster/objects/records/projects/stray-databases.ts';
@@ -67,9 +67,7 @@ export function createStrayDatabaseAgent(services: PeerServices): Agent {
     const pod = latestOf(searched);
     if (pod === null) return;
     const before = pod.status?.conditions ?? [];
-    const message = strayDatabasesAmong(files, pod.metadata.annotations?.[scratchAnnotation]?.split(',') ?? []).join(
-      '\n',
-    );
+    const message = strayDatabasesAmong(files, scratchPathsIn(pod.metadata)).join('\n');
     if (message === (conditionOf(before, strayDatabaseCondition)?.message ?? '')) return;
     const conditions =
       message === ''

@@ -1,5 +1,5 @@
 // Protection: the commands of releases 0.10.0 and 0.11.0 ask for consent only while a ConfigMap says that the project is
-// protected, and a peer can't tell them from newer ones. So the holder of a grant can't make it say otherwise.
+// protected. So the holder of a grant can't make it say otherwise.
 
 import { at } from '../../objects/fields.ts';
 import { resources } from '../../objects/objects.ts';

@@ -18,12 +18,21 @@ test('a first deployment fails at a database outside the volumes, until the file
     assert.not.match(problemsOf(shop), 'DatabaseOutsideVolumes');
   }));
 
-test('a database that appears later is a problem until it is gone', () =>
+test('a database that appears later is a problem, and goes with its container only by consent', () =>
   withShop(wiki('/tmp/wiki.db'), async (shop) => {
     await shop.succeeds('deploy', wiki('/app/data/wiki.db'));
     assert.match(problemsOf(shop), said);
-    await shop.succeeds('deploy', wiki(''));
+    assert.match(await shop.fails('deploy', wiki('')), 'wiki would lose its database /app/data/wiki.db');
+    assert.match(problemsOf(shop), said);
+    await shop.succeeds('deploy --yes --confirm shop', wiki(''));
     assert.not.match(problemsOf(shop), 'DatabaseOutsideVolumes');
+  }));
+
+test('a deployment needs no consent if it keeps the container, or calls the database a cache', () =>
+  withShop(wiki('/tmp/wiki.db'), async (shop) => {
+    await shop.succeeds('deploy', wiki('/app/data/wiki.db'));
+    await shop.succeeds('deploy', wiki('/app/data/wiki.db'));
+    await shop.succeeds('deploy', wiki('/app/data/wiki.db', { 'x-shoal': { scratch: ['/app/data'] } }));
   }));
 
 test.run();

@@ -3,13 +3,16 @@
 
 import { conditionOf } from '../../conditions.ts';
 import { shoalKey } from '../../keys.ts';
-import type { Pod } from '../../types.ts';
+import type { ObjectMeta, Pod } from '../../types.ts';
 
 /** On a pod: the paths, separated by commas, whose files the owner can do without. */
 export const scratchAnnotation = shoalKey('scratch');
 
 /** Present only while it holds. Its message has one path on each line. */
 export const strayDatabaseCondition = 'shoal.dev/DatabaseOutsideVolumes';
+
+export const scratchPathsIn = (metadata: Partial<ObjectMeta> | undefined): string[] =>
+  metadata?.annotations?.[scratchAnnotation]?.split(',') ?? [];
 
 const sqliteGlobs = ['*.db', '*.db3', '*.sqlite', '*.sqlite3'];
 
@@ -40,9 +43,11 @@ const pathLengthMax = 300;
 const isDatabaseName = (name: string): boolean =>
   databaseFileGlobs.some((glob) => (glob.startsWith('*') ? name.endsWith(glob.slice(1)) : name === glob));
 
+export const isScratchPath = (path: string, scratch: readonly string[]): boolean =>
+  scratch.some((each) => `${path}/`.startsWith(`${each}/`));
+
 /** The databases among a container's written files: a file, or a server's whole folder. Sorted, and only a few. */
 export function strayDatabasesAmong(files: readonly string[], scratch: readonly string[]): string[] {
-  const isScratch = (path: string): boolean => scratch.some((each) => `${path}/`.startsWith(`${each}/`));
   const isDisposable = (path: string): boolean =>
     systemFolder.test(path) ||
     disposableFolder.test(path) ||
@@ -55,7 +60,10 @@ export function strayDatabasesAmong(files: readonly string[], scratch: readonly 
   const found = files
     .filter((path) => isDatabaseName(path.slice(path.lastIndexOf('/') + 1)))
     .map((path) => path.replace(/-wal$/, ''))
-    .filter((path) => !isDisposable(path) && !isScratch(path) && path.length <= pathLengthMax && !/\p{Cc}/u.test(path))
+    .filter(
+      (path) =>
+        !isDisposable(path) && !isScratchPath(path, scratch) && path.length <= pathLengthMax && !/\p{Cc}/u.test(path),
+    )
     .map((path) => path.replace(/\/(global\/pg_control|ibdata1|WiredTiger\.turtle|appendonlydir\/[^/]+)$/, '/'));
   return [...new Set(found)].sort().slice(0, pathsMax);
 }

@@ -11,7 +11,7 @@ import { canGrow, isOrphan, isUntouched, rivalsOf, workloadsOf } from '../situat
 import type { Situation } from '../situation.ts';
 import { stepOf } from './steps.ts';
 import type { Step } from './steps.ts';
-import { dataLeftBehind, emptyStarts, hasCopy, howToSave, lossesIn, secondWriters } from './risks.ts';
+import { dataLeftBehind, emptyStarts, hasCopy, howToSave, lossesIn, lostDatabases, secondWriters } from './risks.ts';
 
 export interface Changes {
   readonly steps: readonly Step[];
@@ -68,6 +68,7 @@ export function changesOf(situation: Situation): Changes {
     risks: [
       ...plan.units.flatMap((unit) => [...emptyStarts(situation, unit), ...secondWriters(situation, unit)]),
       ...dataLeftBehind(situation, gone),
+      ...lostDatabases(situation, [...new Set([...replaced, ...ended])]),
       ...lossesIn(situation, ended).map(
         ({ workload, path }) => `${workload} has files in ${path} that exist only in its container, and go with it`,
       ),

@@ -1,11 +1,16 @@
 // Finds the steps of a plan that put data at risk.
 
-import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import {
+  isScratchPath,
+  scratchPathsIn,
+  strayDatabasesOf,
+} from '../../../../cluster/objects/records/projects/stray-databases.ts';
 import type { KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 import { writtenClaimsOf } from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import type { ContainerPath } from '../container-data.ts';
 import { findIn, isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
-import { mayRun } from '../live/stop.ts';
+import { mayRun, podsOf } from '../live/stop.ts';
 import { claimsNamedBy, dataMountsOf } from '../translate/deployed.ts';
 import type { DataMount } from '../translate/deployed.ts';
 import { isNfs } from '../translate/nfs.ts';
@@ -109,6 +114,22 @@ export function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]
 
 export const lossesIn = ({ inContainers }: Situation, workloads: readonly KubeObject[]): ContainerPath[] =>
   inContainers.filter((each) => each.mayHoldData && workloads.some(({ metadata }) => metadata.name === each.workload));
+
+/** The databases that nodes have found outside these workloads' volumes. A failed first deployment's hold nothing yet. */
+export function lostDatabases({ plan, pods, before }: Situation, workloads: readonly KubeObject[]): string[] {
+  return workloads
+    .filter((workload) => before.some(({ name }) => name === serviceOf(workload)))
+    .flatMap((workload) => {
+      const scratch = scratchPathsIn(at(findIn(workloadsOf(plan), workload), 'spec.template.metadata') ?? {});
+      const paths = new Set(podsOf(workload, pods).filter(mayRun).flatMap(strayDatabasesOf));
+      return [...paths]
+        .filter((path) => !isScratchPath(path, scratch))
+        .map(
+          (path) =>
+            `${workload.metadata.name} would lose its database ${path}, which is outside its volumes; save it first with \`shoal compose cp\``,
+        );
+    });
+}
 
 /** The plan mounts a claim at that path which exists, and which the container doesn't have yet. */
 export function hasCopy(situation: Situation, { workload: name, path }: ContainerPath): boolean {
