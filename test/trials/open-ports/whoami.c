@@ -16,6 +16,7 @@ int main(int count, char **arguments) {
     struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(atoi(arguments[at]))};
     for (int is_udp = 0; is_udp < 2; is_udp++) {
       int fd = socket(AF_INET, is_udp ? SOCK_DGRAM : SOCK_STREAM, 0);
+      if (!is_udp) setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
       if (bind(fd, (struct sockaddr *)&own, sizeof own) != 0 || (!is_udp && listen(fd, 64) != 0)) return 1;
       sockets[open++] = (struct pollfd){.fd = fd, .events = POLLIN};
     }
