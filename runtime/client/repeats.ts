@@ -46,7 +46,7 @@ function isIdempotentRoute(route: string, body: unknown): boolean {
     case 'PATCH backup/schedule':
       return at(body, 'now') !== true;
     default:
-      return ['POST points/', 'DELETE volumes/tasks/', 'PUT chores/', 'POST chores/'].some((start) =>
+      return ['POST points/', 'DELETE volumes/tasks/', 'PUT chores/', 'POST chores/', 'PUT deploy/'].some((start) =>
         route.startsWith(start),
       );
   }
