@@ -68,7 +68,7 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
       Service: name,
       Image: textAt(listAt(pod?.spec ?? templateOf(workloads), 'containers')[0], 'image').replace(/@.*/, ''),
       Node: pod?.spec.nodeName ?? '',
-      Ports: own.flatMap((each) => portsOf(each, pod)).join(', '),
+      Ports: [...new Set(own.flatMap((each) => portsOf(each, pod)))].join(', '),
       Publishers: pod === undefined ? [] : publishersOf(pod, own),
       LastEnded: end === undefined ? '' : `${ageText(computer().wallMs() - Date.parse(end.at))} ago: ${end.cause}`,
       LastEndedAt: end?.at ?? '',

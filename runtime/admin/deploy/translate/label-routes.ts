@@ -1,6 +1,8 @@
 // Decides which routes a project's Traefik labels publish. It looks at all services at once, since they may share a domain.
 
+import { sameContent } from '../../../../cluster/canonical.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import type { SiteOption } from '../../../../cluster/objects/network/site.ts';
 import { nameError } from '../../../../cluster/objects/values/names.ts';
 import type { ServiceContext } from './context.ts';
 import { networkOwnerOf } from './project.ts';
@@ -45,8 +47,27 @@ export function labelRoutesOf(contexts: readonly ServiceContext[]): LabelRoute[]
   for (const candidate of served) refuseIfShadowed(candidate, served);
   return [...Map.groupBy(served, ({ router }) => router)].map(([router, own]) => ({
     ...router,
+    options: [...slashRedirectsOf(own, served), ...router.options],
     matches: own.map(({ host, path, pathType }) => ({ host, path, pathType })),
   }));
+}
+
+/**
+ * Traefik routes by the encoded path, but servers such as nginx decode it, so `/open/..%2Fadmin` would get past the
+ * guards of `/admin`. Where an encoded slash could lead to another router's guarded path, the visitor is sent to the
+ * plain spelling, which is routed anew. Other encoded slashes stay, since some APIs need them.
+ */
+function slashRedirectsOf(own: readonly Candidate[], all: readonly Candidate[]): SiteOption[] {
+  const depths = all
+    .filter(({ host, router }) =>
+      own.some((each) => each.host === host && !sameContent(each.router.options, router.options)),
+    )
+    .filter(({ context, router }) => guardsIn(context, router.options).length > 0)
+    .map(({ path }) => path.match(/\/[^/]/g)?.length ?? 0);
+  if (depths.length === 0) return [];
+  const inFirstSegments = `https?://[^/]+(?:/[^/?]*){0,${Math.max(...depths)}}`;
+  const regex = String.raw`^(${inFirstSegments}|[^?]*\.\.)%2[fF](.*)$|^([^?]*)%2[fF](\.\..*)$`;
+  return [{ kind: 'redirectRegex', settings: { regex, replacement: '$1$3/$2$4' } }];
 }
 
 /** Traefik may be set to ignore a service that lacks `traefik.enable`, so only `true` shows that its routes are meant. */

@@ -70,15 +70,37 @@ test('each router gets its hosts, paths, port and middlewares, also from deploy.
   const { routes, refused, ingresses } = translated({ web, api: { expose: ['3000'], deploy: { labels } } });
   assert.is(refused, '');
   assert.equal(routes, [
-    'example.com/admin web:9090 ipAllowList basicAuth',
-    'example.com/a$ web:9090 ipAllowList basicAuth',
-    'example.com/ web:8080',
-    'example.org/ web:8080',
-    'example.com/api/version1 api:3000 stripPrefix ipAllowList',
+    'example.com/admin web:9090 redirectRegex ipAllowList basicAuth',
+    'example.com/a$ web:9090 redirectRegex ipAllowList basicAuth',
+    'example.com/ web:8080 redirectRegex',
+    'example.org/ web:8080 redirectRegex',
+    'example.com/api/version1 api:3000 redirectRegex stripPrefix ipAllowList',
   ]);
   assert.equal(ingresses.map(guardsOf), [['allowlist', 'password'], [], ['allowlist']]);
   assert.ok(ingresses[1].metadata.annotations[optionsAnnotation], 'the open route waits for the guarded one');
   assert.not.match(JSON.stringify(ingresses), 'sesame');
+});
+
+test("an encoded slash leads past no other router's guards, and is otherwise kept", () => {
+  const admin = { 'routers.admin.rule': `${host} && PathPrefix(\`/api/admin\`)`, 'routers.admin.middlewares': 'lan' };
+  const { routes, ingresses, optionsOf } = translated({ web: labelled({ ...route, ...admin, ...lan }) });
+  assert.equal(routes, ['example.com/api/admin web:80 ipAllowList', 'example.com/ web:80 redirectRegex']);
+  const [{ settings }] = optionsOf(ingresses[1]);
+  function followed(url) {
+    const next = url.replace(new RegExp(settings.regex), settings.replacement);
+    return next === url ? url : followed(next);
+  }
+  const origin = 'https://example.com';
+  for (const path of [
+    '/%2fapi/admin',
+    '/api%2Fadmin',
+    '/api/%2f%2Fadmin',
+    '/a/b/c/..%2f',
+    '/a/b/c%2F../../../api/admin',
+  ])
+    assert.is(followed(origin + path), origin + path.replace(/%2f/gi, '/'));
+  for (const path of ['/', '/api/projects/a%2Fb', '/api/files/src%2F.gitignore', '/?next=%2F..%2F'])
+    assert.is(followed(origin + path), origin + path);
 });
 
 test('dormant labels publish nothing', () => {
