@@ -61,6 +61,8 @@ export function guardsOf(ingress: Annotated): Guard[] {
   return guardNames.filter((guard) => listed.includes(guard) || (guard === 'password' && hasPassword(ingress)));
 }
 
+export const hasGuard = (ingress: Annotated, guard: Guard): boolean => guardsOf(ingress).includes(guard);
+
 const ruleHosts = (ingress: KubeObject): Set<string> => new Set(routesOf(ingress).map(({ host }) => host));
 
 /** The hosts to which the Ingress redirects from `www`. */

@@ -127,11 +127,13 @@ test('a volume that was kept below level 12 becomes deleted data as soon as the 
   until('the pod', () => (pass(500), isReady(call(1, 'GET', `${pods}/db`).object)), 30_000);
   accepted(call(1, 'DELETE', `${pods}/db`), 200);
   accepted(call(1, 'DELETE', `${claims}/data`), 200);
-  const stateIs = (wanted) => (pass(500), call(1, 'GET', '/shoal/v1/volumes').object.deleted[0]?.state === wanted);
-  until('a retained volume', () => stateIs('Retained'), 60_000);
+  const hoursLeft = () => (pass(500), call(1, 'GET', '/shoal/v1/volumes').object.deleted[0]?.hoursLeft);
+  const volumeCount = () => call(1, 'GET', '/api/v1/persistentvolumes').object.items.length;
+  until('a volume that is kept for a day', () => hoursLeft() === 24, 60_000);
   pass(2_000);
+  assert.is(volumeCount(), 1);
   accepted(mode('now'), 200);
-  until('a kept volume', () => stateIs('Kept'), 10_000);
+  until('data that is kept for a week, without its volume', () => hoursLeft() === 168 && volumeCount() === 0, 10_000);
 });
 
 test('finishing an upgrade does not report success while every Node still names the previous release', () => {

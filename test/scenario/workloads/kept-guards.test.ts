@@ -31,6 +31,7 @@ function lockStatus({ cluster }, received) {
 
 test("a command of 0.11.0 can't change a site with an allowlist, and a restore names it before it goes", () =>
   withShop(site({}), async (shop) => {
+    await shop.cluster.reportPodNetworks();
     await shop.succeeds(backUp);
     assert.ok((await lockStatus(shop, {})) < 300);
     await shop.succeeds('deploy', site({ allow: ['192.168.1.0/24'] }));

@@ -3,7 +3,7 @@
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { ingressLoadOf } from '../../../../cluster/objects/network/ingress-load.ts';
 import { proxyBackendName, routesOf, traefikOption } from '../../../../cluster/objects/network/ingress.ts';
-import { guardsOf, middlewarePrefix } from '../../../../cluster/objects/network/site.ts';
+import { hasGuard, middlewarePrefix } from '../../../../cluster/objects/network/site.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
 import { servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
@@ -62,7 +62,7 @@ function fullSiteProblem(subject: string, { namespace, service, hosts }: FullSit
 /** Another middleware may be a rate limit, whose 429 can't be told from the bound's. */
 function hasOnlyShoalsMiddlewares(ingress: KubeObject): boolean {
   const names = traefikOption(ingress, 'router.middlewares').flatMap((text) => text.split(','));
-  if (guardsOf(ingress).includes('rate limit')) return false;
+  if (hasGuard(ingress, 'rate limit')) return false;
   return names.every((name) => name.trim() === '' || name.includes(middlewarePrefix));
 }
 
