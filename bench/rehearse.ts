@@ -26,7 +26,11 @@ function application(name: string, replicas: number, startSeconds: number, data:
     readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1 },
     volumeMounts: data ? [{ name: 'data', mountPath: '/data' }] : [],
   };
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Mi' } },
+  };
   return {
     apiVersion: 'apps/v1',
     kind: data ? 'StatefulSet' : 'Deployment',

@@ -17,6 +17,10 @@ export const features = {
     level: 12,
     help: 'A deployment [closes its project](../guides/isolation.md#network) to the others.',
   },
+  'default-replication': {
+    level: 12,
+    help: 'A claim without a class is [replicated](../guides/storage.md#which-class-a-claim-gets).',
+  },
   'deleted-volumes': {
     level: 12,
     help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',

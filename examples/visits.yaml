@@ -40,7 +40,7 @@ spec:
             tcpSocket: {port: 6379}
             periodSeconds: 2
           volumeMounts: [{name: data, mountPath: /data}]
-  # The default StorageClass keeps this on the disk of the node where the pod first runs.
+  # Three nodes keep a copy, if they run as root and have QEMU. Otherwise it stays on the pod's first node.
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -48,6 +48,7 @@ import { statefulSetController } from './controllers/statefulset/controller.ts';
 import { createAttachmentController } from './controllers/volume/attachments.ts';
 import { volumeClaimController } from './controllers/volume/claims.ts';
 import { defaultClassController } from './controllers/volume/default-class.ts';
+import { createDefaultReplicationController } from './controllers/volume/default-replication.ts';
 import { drainGuardController } from './controllers/volume/drain-guards.ts';
 import { ephemeralClaimController } from './controllers/volume/ephemeral.ts';
 import { volumeMatchingController } from './controllers/volume/matching.ts';
@@ -140,6 +141,7 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(statefulSetController), author: account('statefulset-controller'), group: 'workloads' },
   { ...stateless(volumeClaimController), author: account('persistent-volume-binder'), group: 'cluster' },
   { ...stateless(ephemeralClaimController), author: unchecked, group: 'cluster' },
+  { name: 'default-replication', define: createDefaultReplicationController, author: unchecked, group: 'cluster' },
   { ...stateless(volumeMatchingController), author: account('persistent-volume-binder'), group: 'cluster' },
   { ...stateless(persistentVolumeController), author: account('persistent-volume-binder'), group: 'cluster' },
   { ...stateless(drainGuardController), author: unchecked, group: 'cluster' },

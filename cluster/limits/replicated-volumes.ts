@@ -120,6 +120,12 @@ export const replicatedLimits = {
   createTimeoutMs: 15_000,
   /** How often a claim that can't be provisioned is looked at again. */
   provisionRetryMs: 5_000,
+  /** A copy that nobody asked for leaves this share of its size free for its neighbours, or this many bytes. */
+  spareShare: 0.25,
+  spareBytesMax: 2_048 * mebibyte,
+  /** How long a claim without a class waits for the nodes' reports before it stays local, and how often it looks. */
+  choicePatienceMs: 30_000,
+  choiceRetryMs: 1_000,
   /** How often a node looks for the engine and measures its free space. */
   capacityPollMs: 10_000,
   /** Leftover files that a node reports, of about 130 bytes each. Others show once some are pruned. */

@@ -83,6 +83,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node'], setBy: 'shoal', restore: 'drop', needs: null,
     help: "The port of a member's API.",
   },
+  'auto-grow': {
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    help: 'Its replicated volume [grows](../guides/replicated-volumes.md#growing-a-volume) before it is full.',
+  },
   'backup': {
     is: 'annotation', on: ['PersistentVolumeClaim', 'workload'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Whether [backups](../operating/backup.md) include the claim. On a workload, "false" accepts that they leave out its folders on a node.',
@@ -446,6 +450,10 @@ export const keyTable = {
   'redirect-www': {
     is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Redirects `www.HOST` to `HOST`, where it has rules for both.',
+  },
+  'replication': {
+    is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'It [named no class](../guides/storage.md#which-class-a-claim-gets): `undecided` until its first pod has a node, and then `no-room`, `no-nodes` or `no-quota` if that kept it local.',
   },
   'restarting': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,

@@ -1,7 +1,8 @@
 // What a scenario's manifests need from a closed network: their images, and no attempt to pull them.
 
-import { fieldsOf, listAt, textAt, withAt } from '../../cluster/objects/fields.ts';
+import { at, fieldsOf, listAt, numberAt, textAt, withAt } from '../../cluster/objects/fields.ts';
 import { replicatedClassName, replicatedProvisioner } from '../../cluster/objects/kinds/replicated-class.ts';
+import { votersToReplicate } from '../../cluster/state/volumes/default-replication.ts';
 import { builtinImages } from '../../runtime/engines/images/archive.ts';
 import type { Kind } from '../../sdk/client.ts';
 import type { Scenario } from '../scenario/file/load.ts';
@@ -25,7 +26,9 @@ export function usesReplication(scenario: Scenario): boolean {
   return allManifests(scenario).some(({ object }) => {
     if (object.kind === 'StorageClass')
       return object.metadata.name === replicatedClassName || textAt(object, 'provisioner') === replicatedProvisioner;
-    return claimsOf(object).some((claim) => textAt(claim, 'spec.storageClassName') === replicatedClassName);
+    const hasReplicas = object.kind === 'StatefulSet' && (numberAt(object, 'spec.replicas') ?? 1) > 1;
+    const fallback = scenario.nodes.length >= votersToReplicate && !hasReplicas ? replicatedClassName : 'local';
+    return claimsOf(object).some((claim) => (at(claim, 'spec.storageClassName') ?? fallback) === replicatedClassName);
   });
 }
 

@@ -1,9 +1,7 @@
 // Plays a change to a running cluster as a trial: new pods may preempt others, and old ones are in the way until they stop.
 
-import { listAt } from '../../cluster/objects/fields.ts';
 import type { SchedulingPolicy } from '../../cluster/objects/records/applications/scheduling-policy.ts';
 import type { Node, Pod } from '../../cluster/objects/types.ts';
-import type { ClaimTemplate } from '../../cluster/objects/kinds/workloads.ts';
 import type { Workload } from '../scenario/runner/applications.ts';
 import { ownersAmong } from './copy/owners.ts';
 import type { Snapshot } from './copy/types.ts';
@@ -60,8 +58,7 @@ function play(
   const run = new Run(model, { kind: 'change', title: 'the change is applied', nodes: [] }, order, {
     prefix,
     reconcile: () => rollouts.forEach((step) => step()),
-    creating: ({ pod, app }) =>
-      provisioner.prepare(pod, listAt(app.workload, 'spec.volumeClaimTemplates') as ClaimTemplate[]),
+    creating: ({ pod, app }) => provisioner.prepare(pod, app.workload),
     binding: ({ pod }, node) => provisioner.provide(pod, placer.view.nodes.get(node)?.node as Node),
   });
   const rollouts = model.apps

@@ -34,7 +34,7 @@ needingRedis(needingQemu(test, needingHosts(test)))("the tutorial's commands wor
   try {
     await makeImages(hosts.all[0]);
     for (const command of commands) await follow(command, shell);
-    assert.is(commands.filter((command) => /# Visit \d/.test(command)).length, 4, 'answers that were compared');
+    assert.is(commands.filter((command) => /# Visit \d/.test(command)).length, 3, 'answers that were compared');
   } finally {
     await shell.close();
     await hosts.close();

@@ -33,6 +33,8 @@ function run(scene, path, object) {
 
 function withLocalClaim(storageClassName) {
   const scene = cluster();
+  // Without a class, it stays local only if it can't be replicated.
+  for (const { engine } of scene.world.machines) engine.diskBytes = 2 ** 30;
   const claim = { metadata: { name: 'data' }, spec: { ...claimSpec(), storageClassName } };
   accepted(scene.call(1, 'POST', claims, claim), 201);
   const spec = workload(2, [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }]);
@@ -44,7 +46,10 @@ test('a claim that is local by default is an exception and an alarm, until its o
   const scene = withLocalClaim();
   const status = statusOf(scene);
   assert.equal([status.survives, status.survival.verdict], [1, 'no']);
-  assert.match(describeRedundancy(status), /only copy on peer-2. .*`shoal volume move data -n default`/);
+  assert.match(
+    describeRedundancy(status),
+    /only copy on peer-2, because the disks had no room for its copies. .*`shoal volume move data -n default`/,
+  );
   assert.not.match(describeRedundancy(status), 'survives');
   assert.equal(alarms(scene), ['SinglePointOfFailure claim/default/data']);
   assert.equal([dependingOn(scene, 'peer-2'), dependingOn(scene, 'peer-3')], [['local-data claim/default/data'], []]);

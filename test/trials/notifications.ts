@@ -100,7 +100,11 @@ async function troubleApplications() {
   const [key, directory, flags] = ['key', 'backups', 'flags'].map((name) => join(router.dir, name));
   mkdirSync(flags);
   await first.ok([...shoalCommand, 'backup', 'keygen', key]);
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '8Mi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '8Mi' } },
+  };
   await first.apply(
     { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' }, spec: claim },
     deployment('files', 'true', { persistentVolumeClaim: { claimName: 'data' } }),

@@ -46,7 +46,7 @@ const claim = (name, storage) => ({
   apiVersion: 'v1',
   kind: 'PersistentVolumeClaim',
   metadata: { name },
-  spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
+  spec: { storageClassName: 'local', accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } },
 });
 const using = (claimName) => ({
   volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }],

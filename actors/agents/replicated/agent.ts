@@ -3,6 +3,7 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import { memoizeLong } from '../../../cluster/memoize.ts';
+import { isUndecided } from '../../../cluster/state/volumes/default-replication.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { storageNodes, volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -78,7 +79,7 @@ export function createReplicatedVolumeAgent(services: PeerServices, room: RoomMa
     if (capacity !== null) return;
     // A worker sees no other node's claims, but it sees that the others report their space.
     const isInUse = state.objects.count(volumeRecords) > 0 || state.objects.count(storageNodes) > 0;
-    if (isInUse || claims.some((claim) => isReplicatedClaim(state, claim))) startReports();
+    if (isInUse || claims.some((claim) => isReplicatedClaim(state, claim) || isUndecided(claim))) startReports();
   }
 
   function startReports(): void {

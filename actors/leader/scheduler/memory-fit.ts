@@ -1,5 +1,6 @@
 // The filter and the scores that put a pod where there is room for the memory that it really uses.
 
+import { allowsManyNodes } from '../../../cluster/objects/kinds/csi.ts';
 import { estimateLimits } from '../../../cluster/limits/memory-estimates.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
@@ -81,7 +82,7 @@ function isHeldByClaim(pod: Pod, { storage, nodes }: ClusterView): boolean {
     const volume = storage.volumes.get(volumeKey(storage.claims.get(key)?.spec.volumeName ?? ''));
     if (volume === undefined) return false;
     if (homeOf(volume) !== null) return true;
-    if (volume.spec.accessModes?.some((mode) => mode.endsWith('Many')) === true) return false;
+    if (allowsManyNodes(volume)) return false;
     return [...(storage.userNodes.get(key)?.keys() ?? [])].some((name) => isOpen(nodes.get(name)));
   });
 }

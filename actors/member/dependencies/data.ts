@@ -31,6 +31,8 @@ import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { replicationFinder } from './own-claims.ts';
 import { hasWitnessedPair, witnessesIn } from '../../../cluster/state/nodes/servers.ts';
 import { hasExplicitMinimum } from '../../../cluster/state/volumes/min-copies.ts';
+import { replicationAnnotation } from '../../../cluster/state/volumes/default-replication.ts';
+import type { Obstacle } from '../../../cluster/state/volumes/default-replication.ts';
 import { deletedVolumeNamed } from '../../../cluster/state/volumes/deleted-volumes.ts';
 
 const replicasAdvice = `If its pod's replicas hold the same data, say how many must be ready, with a disruption budget or \`${needsAnnotation}\`.`;
@@ -62,12 +64,24 @@ export function localDataDependencies(state: State): Dependency[] {
       subject: `claim/${namespace}/${name}`,
       namespace,
       volume: { name: volume.metadata.name, copiesElsewhere: 0 },
-      message: `The claim ${namespace}/${name} has its only copy on ${node}.`,
+      message: `The claim ${namespace}/${name} has its only copy on ${node}${causeOf(claim)}.`,
       fix: replication === 'presumed' ? `${fix} ${replicasAdvice}` : fix,
       isChosen: !isBuiltIn || replication !== 'none' || isLocalByChoice(state, claim),
       ...(replication === 'sufficient' && { hasReplicas: true }),
     };
   });
+}
+
+const obstacleTexts: Readonly<Record<Obstacle, string>> = {
+  'no-nodes': "the nodes couldn't replicate it",
+  'no-room': 'the disks had no room for its copies',
+  'no-quota': 'a quota allowed no further replicated claim',
+};
+
+/** Why a claim that named no class was not replicated when it got its volume. */
+function causeOf({ metadata }: PersistentVolumeClaim): string {
+  const obstacle = metadata.annotations?.[replicationAnnotation] ?? '';
+  return Object.hasOwn(obstacleTexts, obstacle) ? `, because ${obstacleTexts[obstacle as Obstacle]}` : '';
 }
 
 /** A host path names no node, so its files are where its pods run. One that several nodes use is taken to be shared. */

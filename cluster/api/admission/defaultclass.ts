@@ -9,6 +9,8 @@ import { list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Admission } from '../policy/attributes.ts';
+import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
+import { withReplicationOpen } from './default-replication.ts';
 
 interface Classed {
   readonly group: string; readonly kind: string; readonly classes: ResourceName;
@@ -46,7 +48,8 @@ export function withDefaultClass(write: Admission, object: KubeObject): KubeObje
   const found = isNamed ? null : defaultOf(write.writing.state, rule);
   if (found === null) return object;
   const { spec } = object as KubeObject & { readonly spec?: object };
-  return { ...object, spec: { ...spec, [rule.field]: found.metadata.name } } as KubeObject;
+  const filled = { ...object, spec: { ...spec, [rule.field]: found.metadata.name } } as KubeObject;
+  return rule === claims ? withReplicationOpen(write.writing.state, filled as PersistentVolumeClaim) : filled;
 }
 
 export const defaultStorageClass = (state: State): KubeObject | null => defaultOf(state, claims);

@@ -1,5 +1,6 @@
-// SingleNodeClaims: warns of a new ReadWriteMany claim whose volume will be a directory on one node.
+// SingleNodeClaims: warns of a new ReadWriteMany claim whose volume is mounted on one node at a time.
 
+import { isReplicatedVolume, replicatedProvisioner } from '../../objects/kinds/replicated-class.ts';
 import {
   classKey,
   classNameOf,
@@ -18,7 +19,7 @@ export function warnOfSingleNodeClaim({ writing: { route, state }, object, old, 
   const claim = object as PersistentVolumeClaim;
   if (claim.spec.accessModes?.includes('ReadWriteMany') && bindsToOneNode(state, claim)) {
     warnings.push(
-      `claim "${claim.metadata.name}" asks for ReadWriteMany, but its volume is a directory on one node, so all its ` +
+      `claim "${claim.metadata.name}" asks for ReadWriteMany, but its volume is mounted on one node at a time, so all its ` +
         'pods will run there; to share files between nodes, use NFS or a CSI driver that offers ReadWriteMany',
     );
   }
@@ -28,6 +29,7 @@ export function warnOfSingleNodeClaim({ writing: { route, state }, object, old, 
 function bindsToOneNode(state: State, claim: PersistentVolumeClaim): boolean {
   const { volumeName } = claim.spec;
   const volume = volumeName ? get<PersistentVolume>(state, volumeKey(volumeName)) : null;
-  if (volume !== null) return localVolumeOf(volume) !== null || 'local' in volume.spec;
-  return get<StorageClass>(state, classKey(classNameOf(claim)))?.provisioner === localProvisioner;
+  if (volume !== null) return localVolumeOf(volume) !== null || isReplicatedVolume(volume) || 'local' in volume.spec;
+  const provisioner = get<StorageClass>(state, classKey(classNameOf(claim)))?.provisioner;
+  return provisioner === localProvisioner || provisioner === replicatedProvisioner;
 }

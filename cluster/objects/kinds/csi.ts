@@ -6,6 +6,7 @@ import { objectKey, resourceName } from '../../ids.ts';
 import type { ObjectKey } from '../../ids.ts';
 import { replicatedProvisioner } from './replicated-class.ts';
 import { localProvisioner } from './storage.ts';
+import { isReplicatedVolume } from './replicated-class.ts';
 import type { PersistentVolume } from './storage.ts';
 import type { KubeObject, LabelSelector } from '../types.ts';
 
@@ -102,5 +103,7 @@ export const inlineHandle = (podUid: string, volumeName: string): string => hash
 export const attachmentKey = (volume: CsiVolume, node: string): ObjectKey =>
   objectKey(csiResources.attachments, '', attachmentName(volume, node));
 
-export const allowsManyNodes = ({ spec }: PersistentVolume): boolean =>
-  (spec.accessModes ?? []).some((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany');
+/** A replicated volume is mounted on one node at a time, whatever its access modes. */
+export const allowsManyNodes = (volume: PersistentVolume): boolean =>
+  !isReplicatedVolume(volume) &&
+  (volume.spec.accessModes ?? []).some((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany');

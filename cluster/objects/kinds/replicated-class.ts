@@ -18,6 +18,8 @@ export const minCopiesAnnotation = 'shoal.dev/min-copies';
 export const writeThroughAnnotation = 'shoal.dev/write-through';
 /** On a claim. With `false`, its file system journals only metadata, and with `true` also a database's data. */
 export const dataJournalAnnotation = shoalKey('data-journal');
+/** On a claim. With `true`, its size is no limit, and its volume grows before it is full. */
+export const autoGrowAnnotation = shoalKey('auto-grow');
 
 const writeThroughSettings = ['auto', 'always', 'never'] as const;
 export type WriteThroughSetting = (typeof writeThroughSettings)[number];

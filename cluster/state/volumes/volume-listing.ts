@@ -22,8 +22,8 @@ export interface VolumeList {
   readonly leftovers?: readonly Leftover[];
   /** Absent before release 0.12.0. */
   readonly deleted?: readonly DeletedSummary[];
-  /** Whether each node can hold copies. */
-  readonly nodes: readonly { readonly name: string; readonly problem: string | null }[];
+  /** Whether each node can hold copies, and the room that it has for them, which is absent before release 0.12.0. */
+  readonly nodes: readonly { readonly name: string; readonly problem: string | null; readonly freeBytes?: number }[];
   /** Set if the cluster has exactly two servers, and either can go on without the other. */
   readonly pair?: Pair;
   /** Set if a salvage may ask for `split`. */

@@ -5,7 +5,9 @@ import { drainGuardLabel } from '../../../cluster/api/admission/drain-guard.ts';
 import { conditionOf, isReady } from '../../../cluster/objects/conditions.ts';
 import { isServingPod, subjectOf, workloadController } from '../../../cluster/objects/kinds/applications.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { allowsManyNodes } from '../../../cluster/objects/kinds/csi.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import { surgeAnnotation } from '../../../cluster/objects/records/applications/surge.ts';
 import { formatSelector } from '../../../cluster/objects/selector.ts';
@@ -195,8 +197,11 @@ async function ownerOf<T extends KubeObject>({ api }: ChoreContext, object: Kube
 async function canRunTwice({ api }: ChoreContext, pod: Pod): Promise<boolean> {
   for (const name of claimNamesOf(pod)) {
     const path = `/api/v1/namespaces/${pod.metadata.namespace}/persistentvolumeclaims/${name}`;
-    const claim = await api.request<{ spec: { accessModes?: string[] } }>('GET', path).catch(nullIfMissing);
+    const claim = await api.request<PersistentVolumeClaim>('GET', path).catch(nullIfMissing);
     if (claim?.spec.accessModes?.some((mode) => mode.endsWith('Many')) !== true) return false;
+    const metadata = { name: claim.spec.volumeName ?? '' };
+    const volume = await api.get<PersistentVolume>({ apiVersion: 'v1', kind: 'PersistentVolume', metadata });
+    if (volume === null || !allowsManyNodes(volume)) return false;
   }
   return true;
 }

@@ -14,7 +14,7 @@ import { deployedUnits } from './releases/releases.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
-import { settleClass } from './preflight/storage-class.ts';
+import { choiceForClaims } from './preflight/storage-class.ts';
 import type { ClassChoice } from './preflight/storage-class.ts';
 import { askCluster, surroundingsOf } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
@@ -140,9 +140,8 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
 
   // The class of volumes stays tentative until a deployment really creates a claim.
   const { claims } = translate(project, surroundings).plan;
-  const createsClaim = request.push !== undefined && claims.some((claim) => !findIn(facts.installed, claim));
-  const mustSettle = createsClaim && facts.choice.isTentative === true;
-  const choice = mustSettle ? await settleClass(client, request.namespace) : facts.choice;
+  const newClaims = claims.filter((claim) => !findIn(facts.installed, claim));
+  const choice = await choiceForClaims(client, facts.choice, newClaims, { isPlanOnly: request.push === undefined });
   const settled = { ...surroundings, className: choice.className };
 
   const translation = translate(project, settled);

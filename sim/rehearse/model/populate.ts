@@ -3,11 +3,11 @@
 import { newDaemonPod, slotsOf } from '../../../actors/leader/controllers/daemonset/placement.ts';
 import { firstOrdinal, newStatefulPod, podName } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
-import { listAt, textAt } from '../../../cluster/objects/fields.ts';
+import { textAt } from '../../../cluster/objects/fields.ts';
 import { needsOf } from '../../../cluster/objects/kinds/needs.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
-import type { ClaimTemplate, DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
+import type { DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
 import type { RehearsedApplication } from '../../../sdk/rehearsal.ts';
 import { BadInput } from '../../world/artefact.ts';
 import { applicationId } from '../../scenario/runner/applications.ts';
@@ -55,8 +55,6 @@ export function populate(
   const ownerOf = ownersAmong(objects.workloads),
     context = namingContext(`p${pods.length}x`);
   const workloads = new Map(objects.workloads.map((workload) => [applicationId(workload), workload]));
-  const templatesOf = (id: string): ClaimTemplate[] =>
-    listAt(workloads.get(id), 'spec.volumeClaimTemplates') as ClaimTemplate[];
   const nodeNamed = (name: string): Node | undefined => placer.view.nodes.get(name)?.node;
   const podsById = Map.groupBy(pods, (pod) => ownerOf(pod).id);
   const doubts = new Map<string, string>(),
@@ -64,7 +62,7 @@ export function populate(
 
   for (const pod of pods) {
     const { id } = ownerOf(pod),
-      [unknown] = provisioner.prepare(pod, templatesOf(id));
+      [unknown] = provisioner.prepare(pod, workloads.get(id));
     provisioner.provide(pod, nodeNamed(pod.spec.nodeName ?? '') as Node);
     if (unknown !== undefined) doubts.set(id, `the input lacks the volume of its claim ${unknown}`);
   }
@@ -102,7 +100,7 @@ export function populate(
   function add(id: string, pod: Pod): string | null {
     const refusal = quotas.refusal(pod);
     if (refusal !== null) return refusal;
-    provisioner.prepare(pod, templatesOf(id));
+    provisioner.prepare(pod, workloads.get(id));
     const decision = placer.decide(pod);
     if (decision.node === null) return decision.message;
     provisioner.provide(pod, nodeNamed(decision.node) as Node);

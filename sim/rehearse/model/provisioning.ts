@@ -4,6 +4,7 @@
 import {
   copiesAnnotation,
   minCopiesAnnotation,
+  refusesCopies,
   replicatedClassName,
   replicatedProvisioner,
 } from '../../../cluster/objects/kinds/replicated-class.ts';
@@ -23,6 +24,17 @@ import {
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimTemplate } from '../../../cluster/objects/kinds/workloads.ts';
+import { listAt } from '../../../cluster/objects/fields.ts';
+import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
+import {
+  areStockClasses,
+  asReplicatedClaim,
+  copiesNeeded,
+  isUndecided,
+  needsNoCopies,
+  takesAnyVolume,
+  votersToReplicate,
+} from '../../../cluster/state/volumes/default-replication.ts';
 import { zoneLabel } from '../../scenario/file/nodes.ts';
 import type { Platform } from '../../../sdk/rehearsal.ts';
 import { unstored } from './placer.ts';
@@ -42,6 +54,8 @@ export class Provisioner {
   readonly assumptions = new Set<string>();
   readonly #placer: Placer;
   readonly #defaultClass: string;
+  /** Whether a claim without a class may be replicated. Disks are assumed to have room. */
+  readonly #replicatesByDefault: boolean;
 
   constructor(placer: Placer, platform: Platform) {
     const classes = [...placer.view.storage.classes.values()];
@@ -49,10 +63,12 @@ export class Provisioner {
     this.#defaultClass =
       classes.findLast(({ metadata }) => defaultMarks.some((mark) => metadata.annotations?.[mark] === 'true'))?.metadata
         .name ?? (platform === 'shoal' ? 'local' : 'default');
+    this.#replicatesByDefault = platform === 'shoal' && this.#defaultClass === 'local' && canReplicate(placer.view);
   }
 
   /** Makes the pod's claims fit for scheduling. Returns the names of those whose volumes the input doesn't have. */
-  prepare(pod: Pod, templates: readonly ClaimTemplate[]): string[] {
+  prepare(pod: Pod, workload: KubeObject | undefined): string[] {
+    const templates = listAt(workload, 'spec.volumeClaimTemplates') as ClaimTemplate[];
     const { claims, volumes } = this.#placer.view.storage,
       { namespace = '', name: podName } = pod.metadata;
     return claimNamesOf(pod).filter((name) => {
@@ -64,7 +80,7 @@ export class Provisioner {
         spec: template?.spec ?? { accessModes: ['ReadWriteOnce'] },
       };
       const named = volumes.get(volumeKey(claim.spec.volumeName ?? ''));
-      if (named === undefined) this.#await(claim);
+      if (named === undefined) this.#await(this.#withDefaultReplication(claim, pod, workload ?? null));
       else if (!isClaimBound(claim)) this.#bind(claim, named);
       return named === undefined;
     });
@@ -80,6 +96,14 @@ export class Provisioner {
         this.#candidates(claim).find((volume) => canReach(volume, node)) ?? this.#newVolume(claim, node),
       );
     }
+  }
+
+  #withDefaultReplication(claim: PersistentVolumeClaim, pod: Pod, workload: KubeObject | null): PersistentVolumeClaim {
+    const isOpen = isUndecided(claim) || (classNameOf(claim) === '' && claim.spec.storageClassName === undefined);
+    if (!this.#replicatesByDefault || !isOpen || !takesAnyVolume(claim) || needsNoCopies(claim, pod, workload))
+      return claim;
+    const local = { ...claim, spec: { ...claim.spec, storageClassName: 'local' } };
+    return this.#candidates(local).length > 0 ? claim : asReplicatedClaim(claim);
   }
 
   #candidates(claim: PersistentVolumeClaim): PersistentVolume[] {
@@ -139,12 +163,12 @@ export class Provisioner {
     };
     const zone = node.labels?.[zoneLabel],
       name = `pvc-${claim.metadata.namespace}-${claim.metadata.name}`;
-    const isShared =
-      fileShares.test(driver) || (driver !== localProvisioner && accessModes.some((mode) => mode.endsWith('Many')));
+    const isBuiltIn = [...builtIn.values()].includes(driver);
+    const isShared = fileShares.test(driver) || (!isBuiltIn && accessModes.some((mode) => mode.endsWith('Many')));
     const isDisk = !isShared && (zonalDisks.test(driver) || networkDisks.test(driver));
     let reach: Reach = isShared || isDisk ? 'no node' : 'its node';
     if (isDisk && zonalDisks.test(driver) && zone !== undefined) reach = 'its zone';
-    if (![...builtIn.values()].includes(driver)) {
+    if (!isBuiltIn) {
       this.assumptions.add(`Each volume of class ${className} is assumed to exist, and to be tied to ${reach}.`);
     }
     const term =
@@ -164,6 +188,15 @@ export class Provisioner {
       },
     };
   }
+}
+
+/** A rehearsal doesn't tell workers from members, and takes every node to have the engine. */
+function canReplicate({ nodes, storage: { classes } }: Placer['view']): boolean {
+  const local = classes.get(classKey('local'));
+  const replicated = classes.get(classKey(replicatedClassName));
+  if (local !== undefined && replicated !== undefined && !areStockClasses(local, replicated)) return false;
+  const servers = [...nodes.values()].filter(({ node }) => !isWitnessNode(node) && !refusesCopies(node)).length;
+  return nodes.size >= votersToReplicate && servers >= copiesNeeded(servers === 2);
 }
 
 /** The provisioners of the classes that every Shoal cluster has. */

@@ -112,13 +112,13 @@ test('sinceTime is exact to the millisecond for the log of a pod on another node
   assert.equal([since(printedMs), since(printedMs + 1)], ['hello\n', '']);
 });
 
-test('a ReadWriteMany claim gets a warning only if its storage class is node-local', () => {
+test('a ReadWriteMany claim gets a warning only if its volume is for one node', () => {
   const { raw } = cluster();
   function warning(name, mode, storageClassName) {
     const spec = { accessModes: [mode], storageClassName, resources: { requests: { storage: '1Gi' } } };
     return raw('POST', `${core}/persistentvolumeclaims`, { metadata: { name }, spec }).headers.warning;
   }
-  assert.match(warning('shared', 'ReadWriteMany'), 'a directory on one node');
+  assert.match(warning('shared', 'ReadWriteMany'), 'mounted on one node at a time');
   assert.equal([warning('own', 'ReadWriteOnce'), warning('nas', 'ReadWriteMany', 'nfs')], [undefined, undefined]);
 });
 

@@ -70,20 +70,12 @@ test('claims that cannot be served say why', () => {
       world.machine(1).engine.isInstalled = false;
     },
   });
-  accepted(
-    scene.call(1, 'POST', claims, {
-      metadata: { name: 'shared' },
-      spec: { ...claimSpec(), accessModes: ['ReadWriteMany'] },
-    }),
-    201,
-  );
   scene.pass(8_000);
   assert.match(scene.events(), "can't mount replicated volumes: qemu-storage-daemon is not installed");
   assert.match(
     scene.events(),
     'ProvisioningFailed: no node can hold replicated volumes; node peer-1: qemu-storage-daemon is not installed',
   );
-  assert.match(scene.events(), 'use ReadWriteOnce instead of ReadWriteMany');
   scene.world.machine(1).engine.isInstalled = true;
   scene.writes(60_000);
 });

@@ -13,12 +13,20 @@ import { volumeTaskLimits } from '../../../cluster/limits/volume-tasks.ts';
 import { writeThroughOf } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { recordKey } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 
-function withDatabases({ className = 'local', replicas = 1, node = 2, workers, annotations, isPinned = true } = {}) {
+function withDatabases({
+  className = 'local',
+  replicas = 1,
+  node = 2,
+  workers,
+  annotations,
+  isPinned = true,
+  mode = 'ReadWriteOnce',
+} = {}) {
   const tools = fileTools();
   const scene = createScene(calmPlan(1, workers ? 4 : 3, workers ? { workers } : {}), { volumeTasks: tools.open });
   const state = () => scene.world.checker.history.state;
   scene.form();
-  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: claimSpec(className) }];
+  const volumeClaimTemplates = [{ metadata: { name: 'data' }, spec: { ...claimSpec(className), accessModes: [mode] } }];
   const spec = { ...workload(node), replicas, volumeClaimTemplates };
   spec.template.metadata.annotations = annotations;
   if (isPinned) spec.template.spec.nodeSelector = { 'kubernetes.io/hostname': `peer-${node}` };
@@ -301,6 +309,7 @@ const statusOf = (scene) => scene.call(1, 'GET', '/shoal/v1/status').object;
 for (const [where, options] of [
   ['a member', {}],
   ['a worker', { node: 4, workers: 1 }],
+  ['a member, of a ReadWriteMany claim,', { mode: 'ReadWriteMany' }],
 ]) {
   test(`a move on ${where} stops its pod only after the precopy, whose progress the status shows`, () => {
     const scene = withDatabases(options);

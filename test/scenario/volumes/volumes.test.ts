@@ -22,7 +22,7 @@ function startDatabase(seed) {
     );
   create('Secret', { stringData: { password: 'hidden' } });
   create('PersistentVolumeClaim', {
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    spec: { storageClassName: 'local', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
   });
   const volumes = [
     { name: 'data', persistentVolumeClaim: { claimName: 'db' } },
@@ -101,7 +101,7 @@ function nodesUsed(peers, labels, annotations) {
   const names = ['files', 'queue', 'db'];
   const requests = { storage: '1Gi' };
   for (const name of names) {
-    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests } };
+    const spec = { storageClassName: 'local', accessModes: ['ReadWriteOnce'], resources: { requests } };
     const metadata = { name, labels, annotations };
     accepted(scene.call(1, 'POST', `${home}/persistentvolumeclaims`, { metadata, spec }), 201);
   }

@@ -141,7 +141,11 @@ test('without a quorum the pod stops, stays down across a restart, and then resu
 });
 
 test('a pod on a local volume has no lease and keeps running', () => {
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+  };
   const scene = begin(2, { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] });
   const [before] = scene.running();
   scene.strike(faults['cut off'](2));

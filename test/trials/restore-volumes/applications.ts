@@ -107,7 +107,11 @@ function manifests(volumeNode: string): object[] {
     command: ['/bin/busybox', 'httpd', '-f', '-p', '8080', '-h', '/data'],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Mi' } },
+  };
   return [
     ...application('Deployment', 'web', webPort, { containers: [web] }, { replicas: 2 }),
     ...application(

@@ -11,6 +11,7 @@ import { finished, restoredAnnotation, volumeTasks } from '../../../../cluster/o
 import type { SwapTask } from '../../../../cluster/objects/records/backups/volume-task.ts';
 import { parseTime } from '../../../../cluster/objects/values/time.ts';
 import { get } from '../../../../cluster/state/query.ts';
+import { replicationAnnotation } from '../../../../cluster/state/volumes/default-replication.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import {
   boundVolumeOf,
@@ -126,7 +127,11 @@ function reboundClaim(
   volume: PersistentVolume,
   task: SwapTask,
 ): PersistentVolumeClaim {
-  const { 'volume.beta.kubernetes.io/storage-class': _, ...kept } = claim.metadata.annotations ?? {};
+  const {
+    'volume.beta.kubernetes.io/storage-class': _class,
+    [replicationAnnotation]: _obstacle,
+    ...kept
+  } = claim.metadata.annotations ?? {};
   const taken = Object.entries(target.metadata.annotations ?? {}).filter(([key]) => volumeAnnotations.includes(key));
   const annotations = { ...kept, ...Object.fromEntries(taken) };
   const spec = { ...claim.spec, volumeName: volume.metadata.name, storageClassName: task.className };

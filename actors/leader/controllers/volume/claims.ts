@@ -31,6 +31,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluste
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { isUndecided } from '../../../../cluster/state/volumes/default-replication.ts';
 import { deletedVolumeNamed } from '../../../../cluster/state/volumes/deleted-volumes.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
@@ -38,7 +39,7 @@ import { noteOf } from '../pod-creation.ts';
 import { keysOfAll, warningOf, writeOne } from '../steps.ts';
 import { bindingOps } from './binding.ts';
 import { rememberClaimOp } from './deleted/release.ts';
-import { affectsMatching, bestVolume, mayTake, unboundVolumes } from './matching.ts';
+import { affectsMatching, bestVolume, mayTake, selectedNode, unboundVolumes } from './matching.ts';
 import { provision } from './provisioning.ts';
 import { expandReplicatedClaim } from './replicated/provisioning.ts';
 
@@ -90,6 +91,7 @@ function reconcile(state: State, key: string, context: ReconcileContext): Reconc
     return writeOne(updateOp(storage.claims, claim, withFinalizer(claim, claimProtection)));
   }
   if (claim.spec.volumeName) return syncBinding(state, claim, get(state, volumeKey(claim.spec.volumeName)), context);
+  if (isUndecided(claim) && selectedNode(state, claim) !== null) return nothing;
   const unbound = unboundVolumes(state);
   if (bestVolume(state, claim, unbound) !== null) return nothing;
   const next = provision(state, claim, context);

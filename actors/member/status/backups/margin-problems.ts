@@ -61,11 +61,10 @@ function ofPause(state: State, subject: Subject): Problem[] {
   return [{ reason: 'BackupPauseLong', subject: `claim/${claim}`, message: sentences.join(' ') }];
 }
 
-/** Only if the claim can move, and each copy's node has room for the volume and for a snapshot of it. */
-function moveAdvice(state: State, { claim, volume, margins }: Subject): string[] {
+/** Only if each copy's node has room for the volume and for a snapshot of it. */
+function moveAdvice(state: State, { volume, margins }: Subject): string[] {
   const sizeBytes = quantityValue(volumeSize(volume)) ?? 0;
-  const isShared = claim.spec.accessModes?.some((mode) => mode.endsWith('Many')) === true;
-  if (isShared || (margins.room?.neededBytes ?? 0) > sizeBytes) return [];
+  if ((margins.room?.neededBytes ?? 0) > sizeBytes) return [];
   const servers = serversIn(state)
     .filter(takesPods)
     .map(({ metadata }) => metadata.name);

@@ -408,7 +408,7 @@ export interface ComparisonResult {
   readonly skippedBytes: number;
 }
 
-/** Written by each node, and only once the cluster has a replicated claim. */
+/** Written by each node, and only once the cluster has a claim that is replicated, or may be. */
 export interface StorageNode extends KubeObject {
   /** Why the node can neither hold nor mount such volumes, and what to do about it. */
   readonly problem: string | null;

@@ -49,9 +49,6 @@ export function provisioningProblem(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
 ): string | null {
-  const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
-  if (shared !== undefined)
-    return `a replicated volume is mounted on one node at a time; use ReadWriteOnce instead of ${shared}`;
   const redundancy = newRedundancy(state, storageClass);
   if (typeof redundancy === 'string') return `StorageClass "${storageClass.metadata.name}": ${redundancy}`;
   const candidates = candidatesFor(state, topologyOf(storageClass));

@@ -188,8 +188,6 @@ function newMove(
   if (get<StorageClass>(state, classKey(className))?.provisioner !== replicatedProvisioner) {
     return conflict(`there is no StorageClass "${className}" with the provisioner ${replicatedProvisioner}`);
   }
-  const shared = claim.spec.accessModes?.find((mode) => mode.endsWith('Many'));
-  if (shared !== undefined) return conflict(`${subject} is ${shared}, which replicated volumes don't support`);
   if (sizeBytes < (quantityValue(volumeSize(volume)) ?? 0)) {
     return badRequest(`the size must be a quantity of at least ${volumeSize(volume)}, not "${size}"`);
   }

@@ -179,7 +179,11 @@ function listVolumes(state: State, members: readonly LogMember[], nowWallMs: num
     tasks: allTasks(state).map((task) => summaryOf(task)),
     leftovers: allLeftovers(state),
     deleted: deletedSummaries(state, nowWallMs),
-    nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem }) => ({ name, problem })),
+    nodes: list<StorageNode>(state, storageNodes).map(({ metadata: { name }, problem, freeBytes }) => ({
+      name,
+      problem,
+      freeBytes,
+    })),
     ...(isPair && { pair: { soleVoter } }),
     canSplit: true,
   };
