@@ -29,6 +29,10 @@ export const features = {
     level: 12,
     help: "Variables' values in health checks and hooks [go into the service's Secret](deploying.md#variables-and-secrets).",
   },
+  'lone-workers': {
+    level: 12,
+    help: 'A [lone worker](deploying.md#lone-workers) of a compose project never runs twice.',
+  },
   'private-ports': {
     level: 12,
     help: '[Published ports that admit only private networks](deploying.md#who-may-connect), and load balancers without node ports.',

@@ -1,9 +1,9 @@
 // Graceful node shutdown: stops the ordinary pods, then the critical ones, before the host goes down.
 // Unlike in Kubernetes, a pod that can restart doesn't fail. It runs again after a reboot, with its data.
-// A pod with a replicated volume does fail, so that its volume is unmounted and its replacement starts at once.
+// A fenced worker or a pod with a replicated volume does fail, so that its replacement needn't wait for its lease.
 
 import { shutdownLimits } from '../../cluster/limits/shutdown.ts';
-import { failsOver } from '../../cluster/objects/records/nodes/fencing.ts';
+import { failsOver, isLeasedWorker } from '../../cluster/objects/records/nodes/fencing.ts';
 import { copyOn, inSyncSet, isOpen, volumeRecords } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
@@ -86,8 +86,11 @@ export function shutDownPods(
   stopGroup(ordinary, grace.ordinaryMs, () => stopGroup(critical, grace.criticalMs, awaitReports));
 }
 
-const handsOver = (state: State, pod: Pod): boolean =>
-  failsOver(pod) && (leaseTermsOf(state, pod)?.volumes.length ?? 0) > 0 && mobilityOf(state, pod) === 'movable';
+function handsOver(state: State, pod: Pod): boolean {
+  const terms = leaseTermsOf(state, pod);
+  if (terms === null || !failsOver(pod) || mobilityOf(state, pod) !== 'movable') return false;
+  return terms.volumes.length > 0 || isLeasedWorker(pod);
+}
 
 /** The volume is in use and can do without this node's copy, but has yet to open an epoch without it. */
 function isDroppingCopy(record: VolumeRecord, node: string): boolean {

@@ -10,7 +10,8 @@ import { certificatesController } from './controllers/certificates.ts';
 import type { ControllerDefinition } from './controllers/controller.ts';
 import { cronJobController } from './controllers/cronjob/controller.ts';
 import { definitionController } from './controllers/definition.ts';
-import { deploymentController } from './controllers/deployment/controller.ts';
+import { createDeploymentController } from './controllers/deployment/controller.ts';
+import { loneWorkerController } from './controllers/lone-workers.ts';
 import { disruptionController } from './controllers/disruption.ts';
 import { createEndpointsController } from './controllers/endpoints/orphaned-endpoints.ts';
 import { endpointsMirrorController } from './controllers/endpoints/endpoints-mirror.ts';
@@ -89,6 +90,7 @@ export interface Shared {
   readonly eviction: ControllerDefinition;
   readonly leaseAges: LeaseAges | undefined;
   readonly scheduling: SchedulerActor['scheduling'];
+  readonly predict: SchedulerActor['predict'];
 }
 
 /** Webhooks and policies see this user. Take the name that the same controller has in Kubernetes. */
@@ -128,7 +130,13 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(trustController), author: unchecked, group: 'cluster' },
   { ...stateless(keyRotationController), author: unchecked, group: 'cluster' },
   { ...stateless(certificatesController), author: unchecked, group: 'cluster' },
-  { ...stateless(deploymentController), author: account('deployment-controller'), group: 'workloads' },
+  {
+    name: 'deployment',
+    define: (_, { predict }) => createDeploymentController(predict),
+    author: account('deployment-controller'),
+    group: 'workloads',
+  },
+  { ...stateless(loneWorkerController), author: unchecked, group: 'cluster' },
   { ...stateless(replicaSetController), author: account('replicaset-controller'), group: 'workloads' },
   { ...stateless(replicationController), author: account('replication-controller'), group: 'workloads' },
   { ...stateless(awaitedNodesController), author: unchecked, group: 'cluster' },

@@ -61,6 +61,7 @@ export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: 
     eviction: createEvictionController(services),
     leaseAges,
     scheduling: () => scheduler?.call((child) => child.scheduling()) ?? null,
+    predict: (pod, without) => scheduler?.call((child) => child.predict(pod, without)) ?? null,
   };
   const running = controllers.filter(({ name }) => runs(name))
     .map(({ name, define, author }) =>

@@ -87,6 +87,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Its replicated volume [grows](../guides/replicated-volumes.md#growing-a-volume) before it is full.',
   },
+  'awaits-turn': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: 'Its Deployment is `lone`, and it may not start yet.',
+  },
   'backup': {
     is: 'annotation', on: ['PersistentVolumeClaim', 'workload'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Whether [backups](../operating/backup.md) include the claim. On a workload, "false" accepts that they leave out its folders on a node.',
@@ -323,6 +327,10 @@ export const keyTable = {
     is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: "With `externalTrafficPolicy: Local`, a node without an endpoint uses the other nodes'.",
   },
+  'lone': {
+    is: 'annotation', on: ['Deployment', 'ReplicaSet'], setBy: 'user', value: boolean, restore: 'keep', needs: 'lone-workers',
+    help: "A Deployment's single replica [never runs twice](deploying.md#lone-workers).",
+  },
   'lowered-by': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'The chore that lowered its minimum of copies. The minimum rises again if that chore is abandoned.',
@@ -365,7 +373,7 @@ export const keyTable = {
   },
   'not-fenced': {
     is: 'annotation', on: ['Lease'], setBy: 'node', restore: 'keep', needs: null,
-    help: "Why the node can't fence this [scheduled run](../guides/schedules.md#when-a-node-is-lost).",
+    help: "Why the node can't fence this [scheduled run](../guides/schedules.md#when-a-node-is-lost) or lone worker.",
   },
   'old-public-ports': {
     is: 'annotation', on: ['Service'], setBy: 'shoal', restore: 'keep', needs: null,

@@ -1,5 +1,6 @@
 // The node's side of fenced failover: holds a lease for each pod with the annotation or a replicated volume, and for
-// each scheduled run, and starts its containers only under that lease. docs/internals/fencing.md has the safety argument.
+// each scheduled run and lone worker, and starts its containers only under that lease. docs/internals/fencing.md has the
+// safety argument.
 //
 // Each lease has a supervisor of its own. A holder that fails is replaced within a second, and its pod keeps running.
 
@@ -29,7 +30,7 @@ export interface KubeletFencing {
 }
 
 export interface FencingAgent extends Agent, Pick<KubeletFencing, 'startContainer'> {
-  /** Lengthens the leases of pods with replicated volumes. Calls `done` when they are committed, or take too long. */
+  /** Lengthens the leases of lone workers and replicated volumes. Calls `done` when they commit, or take too long. */
   prepareRestart(done: () => void): void;
 }
 

@@ -5,7 +5,7 @@
 // The Lease gets shorter again after a restart only once the watchdog has the earlier deadline.
 
 import { fencingLimits } from '../../../cluster/limits/fencing.ts';
-import { fencedReason, leaseSecondsOf } from '../../../cluster/objects/records/nodes/fencing.ts';
+import { fencedReason, isLeasedRun, leaseSecondsOf } from '../../../cluster/objects/records/nodes/fencing.ts';
 import type { LeaseTerms } from '../../../cluster/objects/records/nodes/fencing.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { GuardOrder } from '../../../cluster/ports/watchdog.ts';
@@ -16,7 +16,7 @@ import type { ContainerStart } from '../agent.ts';
 import { createLapseDiagnosis } from './lapse.ts';
 import { leaseMachine } from './machine.ts';
 import type { Grant } from './machine.ts';
-import { isGranted, renewalOp } from './renewal.ts';
+import { isGranted, mayChangeLength, renewalOp } from './renewal.ts';
 
 export type { ContainerStart };
 
@@ -161,7 +161,8 @@ export function createLeaseHolder(
   function waive(problem: string): void {
     if (terms.isOptional !== true || isReleased) return;
     services.submit([renewalOp(services, pod, terms, problem)], null, (outcome) => {
-      if (outcome.ok) recorder.event(pod, 'Normal', 'NotFenced', `The run will not fail over: ${problem}`);
+      const effect = isLeasedRun(pod) ? 'The run will not fail over' : 'The pod may run twice if its node is cut off';
+      if (outcome.ok) recorder.event(pod, 'Normal', 'NotFenced', `${effect}: ${problem}`);
     });
   }
 
@@ -193,7 +194,7 @@ export function createLeaseHolder(
     renew: () => actor.send({ type: 'renew' }),
     start,
     prolong(seconds, done) {
-      if (seconds <= terms.seconds || terms.volumes.length === 0 || prolonged.length > 0) return done();
+      if (seconds <= terms.seconds || !mayChangeLength(terms) || prolonged.length > 0) return done();
       guarding.restartSeconds ??= seconds;
       prolonged.push(done);
       actor.send({ type: 'renew' });

@@ -27,9 +27,13 @@ export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms, 
   };
   const object = { ...lease, metadata: { ...(stored ?? lease).metadata, annotations } };
   if (stored === null) return { op: 'create', key, object };
-  const expectsRevision = (terms?.volumes.length ?? 0) > 0 || terms?.isOptional === true;
+  const expectsRevision = terms !== undefined && mayChangeLength(terms);
   return expectsRevision ? updateOp(resources.leases, stored, object) : { op: 'update', key, object };
 }
+
+/** Whether a restart of the peer may lengthen the lease. One whose owner has chosen its length keeps that. */
+export const mayChangeLength = ({ volumes, isOptional }: LeaseTerms): boolean =>
+  volumes.length > 0 || isOptional === true;
 
 /**
  * A renewal counts if it changed the Lease, which restarts the leader's wait, and the pod was not failed over

@@ -21,6 +21,8 @@ import { readPressure } from '../pressure/measure.ts';
 interface Spare {
   readonly wanted: SpareImage;
   record: SpareImages;
+  /** An update waits for it. */
+  isAwaited: boolean;
   isHeld: boolean;
   checkAtMs: number;
   fetchAtMs: number;
@@ -62,7 +64,8 @@ export function createSpareAgent(services: PeerServices): Agent {
     for (const record of sparesOnNode(services.state(), node)) {
       for (const wanted of record.images) {
         const fresh = { wanted, isHeld: false, checkAtMs: -Infinity, fetchAtMs: -Infinity, attempts: 0 };
-        spares.set(keyOf(wanted), Object.assign(known.get(keyOf(wanted)) ?? fresh, { record }));
+        const isAwaited = record.isAwaited === true || spares.get(keyOf(wanted))?.isAwaited === true;
+        spares.set(keyOf(wanted), Object.assign(known.get(keyOf(wanted)) ?? fresh, { record, isAwaited }));
       }
     }
     if (spares.size === 0) return;
@@ -114,11 +117,11 @@ export function createSpareAgent(services: PeerServices): Agent {
   function fetchNext(): void {
     const [spare] = [...spares.values()]
       .filter(({ isHeld, fetchAtMs }) => !isHeld && fetchAtMs <= services.nowMs())
-      .sort((a, b) => a.attempts - b.attempts);
+      .sort((a, b) => Number(b.isAwaited) - Number(a.isAwaited) || a.attempts - b.attempts);
     if (fetching !== null || spare === undefined) return;
     fetching = { spare };
     readPressure(services, [], (reading) => {
-      const room = roomAbove(reading, fetchAbove);
+      const room = spare.isAwaited ? Infinity : roomAbove(reading, fetchAbove);
       if (room <= 0 || !isActive) return endFetch(diskIsFull);
       const call = { call: 'pull', ...requestFor(spare, room) } as const;
       fetching = { spare, call };
@@ -132,7 +135,7 @@ export function createSpareAgent(services: PeerServices): Agent {
     readPressure(services, [], (reading) => {
       if (fetching?.call !== call) return;
       const isWanted = spares.get(keyOf(spare.wanted)) === spare;
-      if (!isWanted || roomAbove(reading, dropBelow) < 0) return endFetch(diskIsFull);
+      if (!isWanted || (!spare.isAwaited && roomAbove(reading, dropBelow) < 0)) return endFetch(diskIsFull);
       clock.setTimeout(() => watchFetch(spare, call), pressureLimits.intervalMs / 4);
     });
   }

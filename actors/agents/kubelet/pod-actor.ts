@@ -135,6 +135,7 @@ export function createPodActor(
       container: snapshot.matches({ active: 'shuttingDown' }) ? unready : containers.view,
       stopped: ended || snapshot.matches('stopped'),
       restartingAll: isRestartingAll(), recursesReadOnly: hasFeature(deps.settings, 'RecursiveReadOnlyMounts'),
+      awaitsTurn: snapshot.matches({ active: { mounting: 'turn' } }),
       initializing: snapshot.matches({ active: { sandboxed: 'initializing' } }),
       initialized: initIndex >= initContainersOf(facts.pod).length,
     };

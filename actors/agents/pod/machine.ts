@@ -14,6 +14,7 @@
 // list. In `ended`, nothing of the pod is left on the node.
 
 import { and, assertEvent, assign, cancel, enqueueActions, not, or, setup } from 'xstate';
+import { awaitsTurn } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import { isSingleReplica } from '../../../cluster/state/volumes/exclusive-claims.ts';
 import { retryDelayMs } from './backoff.ts';
 import { everything, garbage, liveSandboxes, unstarted } from './cleanup.ts';
@@ -77,7 +78,9 @@ export const podMachine = setup({
     wasEvicted: ({ context }) => (context.verdict ?? context.deps.facts.pod.status)?.reason === 'Evicted',
     hasSandbox: ({ context }) => currentSandbox(context.deps.facts)?.fact.running === true,
     hasSandboxProblem: ({ context: { deps } }) => sandboxProblem(deps.facts.pod, deps.lookup) !== null,
-    needsImagesFirst: ({ context: { deps: { facts } } }) => facts.volumes === 'unknown' && isSingleReplica(facts.pod),
+    needsImagesFirst: ({ context: { deps: { facts } } }) =>
+      facts.volumes === 'unknown' && (isSingleReplica(facts.pod) || awaitsTurn(facts.pod)),
+    hasTurn: ({ context }) => !awaitsTurn(context.deps.facts.pod),
     volumesMounted: ({ context }) => context.deps.facts.volumes === 'mounted',
     volumesUnmounted: ({ context }) => context.deps.facts.volumes === 'unmounted',
     initContainerDone: ({ context }) => order.initIsDone(context, context.initIndex),
@@ -197,8 +200,9 @@ export const podMachine = setup({
           initial: 'deciding',
           states: {
             deciding: { always: [{ guard: 'needsImagesFirst', target: 'images' }, { target: 'volumes' }] },
-            // Asking for its claim stops the pod that has it, which is in vain if an image can't be pulled.
-            images: { entry: 'pullImages', always: { guard: 'allStopped', target: 'volumes' } },
+            // Asking for its claim or its turn stops the pod that has it, which is in vain if an image can't be pulled.
+            images: { entry: 'pullImages', always: { guard: 'allStopped', target: 'turn' } },
+            turn: { always: { guard: 'hasTurn', target: 'volumes' } },
             volumes: {
               entry: 'mountVolumes',
               always: [

@@ -16,6 +16,7 @@ import {
 import type { KnownContainer, PodContext, Time, Trouble, Verdict } from './context.ts';
 import { mayRestart } from './restart-policy.ts';
 import { actualResources, differences } from './resize.ts';
+import { waitingForTurn } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import { asksToRecurse } from './volumes/container-mounts.ts';
 import { int32Max } from '../../../cluster/api/resources/shared/validate.ts';
 
@@ -25,6 +26,8 @@ export interface PodView {
   readonly verdict: Verdict | null;
   readonly sandboxError: string | null;
   readonly resizeError?: string | null;
+  /** It has its images, and waits for the leader to let it start. */
+  readonly awaitsTurn?: boolean;
   readonly initializing: boolean;
   readonly restartingAll?: boolean;
   /** The node can make mounts recursively read-only. */
@@ -131,6 +134,11 @@ function forgotten(state: ContainerState = {}): ContainerState {
 
 const containerId = ({ fact }: KnownContainer, { scheme }: StatusPlace): string => `${scheme}://${fact.id}`;
 
+const awaitingTurn = {
+  reason: waitingForTurn,
+  message: 'Waiting for the previous pod to stop, because only one may run at a time',
+};
+
 function stateOf(view: PodView, name: string, last: KnownContainer | null, place: StatusPlace): ContainerState {
   const { pod } = view.facts, role = roleOf(pod, name);
   const { trouble, launching, inPostStart, finished } = view.container(name);
@@ -144,6 +152,7 @@ function stateOf(view: PodView, name: string, last: KnownContainer | null, place
   if (trouble !== null) return { waiting: trouble };
   if (last?.fact.state === 'exited') return { terminated: terminated(last, place) };
   const reason = initContainersOf(pod).length > 0 && role !== 'ephemeral' ? 'PodInitializing' : 'ContainerCreating';
+  if (view.awaitsTurn === true) return { waiting: awaitingTurn };
   if (view.sandboxError !== null) return { waiting: { reason, message: view.sandboxError } };
   return { waiting: { reason, ...view.facts.volumes === 'mounting' && view.facts.mountError } };
 }

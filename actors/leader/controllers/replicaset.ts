@@ -24,6 +24,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import { claim, ownersOf, selectorOf } from './claim.ts';
 import { nothing } from './controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation, Step } from './controller.ts';
+import { withAwaitedTurn } from './lone-workers.ts';
 import { creations, deletions } from './pod-creation.ts';
 import type { Creation } from './pod-creation.ts';
 import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/kinds/pod-state.ts';
@@ -113,8 +114,8 @@ function firstToGo(pods: readonly Pod[], count: number, kept: number): readonly 
 export const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({
   owner: set, template: set.spec.template,
   user: controllerUser(set.kind === 'ReplicaSet' ? 'replicaset-controller' : 'replication-controller'),
-  newPod: () => withSingleReplicaMark(state, set, withFastFailover(
-    podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds)),
+  newPod: () => withAwaitedTurn(state, set, withSingleReplicaMark(state, set, withFastFailover(
+    podFromTemplate(set, set.spec.template, context), set.spec.template, timingsOf(state).tolerationSeconds))),
 });
 
 // ── status ───────────────────────────────────────────────────────────────────────────────────────────────

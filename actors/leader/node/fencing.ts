@@ -14,7 +14,7 @@ import {
   fencedPodAnnotation,
   fenceLeaseKey,
   fenceLeaseNamespace,
-  isLeasedRun,
+  hasOptionalLease,
   isWaivedLease,
   leasedVolumesOf,
   leaseSecondsOf,
@@ -60,7 +60,7 @@ export function createFencingController(
     const node = nodeOf(state, pod);
     // The scheduler could put the replacement right back on a node that still counts as ready.
     if (node !== null && isReadyNode(node)) return nothing;
-    // Nothing stops a run whose node can't fence it.
+    // Nothing stops a pod whose node can't fence it.
     if (isWaivedLease(lease)) return nothing;
     const stays = node !== null && !isTerminating(pod) && !failsOver(pod);
     if (stays && !hidesNodeLoss(pod)) return nothing;
@@ -78,14 +78,14 @@ const isFenceLease = ({ metadata }: KubeObject): boolean =>
 const nodeOf = (state: State, pod: Pod): Node | null =>
   get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
 
-/** A run without a fence gives up its Lease once its node is removed, and is then collected like any other pod. */
+/** A pod without a fence gives up its Lease once its node is removed, and is then collected like any other pod. */
 function needsLease(state: State, pod: Pod, lease: Lease): boolean {
   if (isWaivedLease(lease)) return nodeOf(state, pod) !== null;
-  return leaseSecondsOf(pod) !== null || isLeasedRun(pod);
+  return leaseSecondsOf(pod) !== null || hasOptionalLease(pod);
 }
 
 const keysOfPod = (state: State, pod: Pod): readonly string[] =>
-  leaseTermsOf(state, pod) === null && !isLeasedRun(pod)
+  leaseTermsOf(state, pod) === null && !hasOptionalLease(pod)
     ? []
     : [keyOf(resources.pods, pod), fenceLeaseKey(pod.metadata.uid)];
 

@@ -18,8 +18,9 @@ import {
   isRestarting,
   wasLostWhileReady,
 } from '../../../cluster/objects/records/applications/outages.ts';
+import { isLone } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import { surgeAnnotation } from '../../../cluster/objects/records/applications/surge.ts';
-import type { Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import type { Deployment, Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { parseTime } from '../../../cluster/objects/values/time.ts';
 import { findController, workloadOf } from '../../../cluster/state/applications/applications.ts';
 import { leaseTermsOf } from '../../../cluster/state/nodes/fencing.ts';
@@ -121,7 +122,9 @@ function mayLeave(state: State, set: ReplicaSet, pod: Pod): boolean {
  * pod, so moves don't surge either.
  */
 function maySurge(state: State, pod: Pod): boolean {
-  const strategy = at(findController(state, workloadOf(state, pod)), 'spec.strategy');
+  const workload = findController(state, workloadOf(state, pod));
+  if (workload?.kind === 'Deployment' && isLone(workload as Deployment)) return false;
+  const strategy = at(workload, 'spec.strategy');
   return textAt(strategy, 'type') !== 'Recreate' && Number.parseInt(`${at(strategy, 'rollingUpdate.maxSurge')}`) !== 0;
 }
 

@@ -34,13 +34,13 @@ import type { PodQueue } from './queue.ts';
 import { createScreen } from './screening.ts';
 import type { Screen } from './screening.ts';
 import { updateStorageView } from './storage-view.ts';
-import { assumePod, createView, forgetPod } from './view.ts';
+import { assumePod, createView, forgetPod, whileAbsent } from './view.ts';
 import type { ClusterView } from './view.ts';
 
 export interface SchedulerActor {
   changes(changes: readonly Change[]): void;
-  /** Where a new pod like this one would go now. Null if nowhere, or if the view is still loading. */
-  predict(pod: Pod): string | null;
+  /** Where a new pod like this one would go now, or without some others. Null if nowhere, or if the view is loading. */
+  predict(pod: Pod, without?: readonly Pod[]): string | null;
   /** What the planner works on, with the keys of pods that found no node. Null while the view is still loading. */
   scheduling(): { readonly view: ClusterView; readonly profile: Profile; readonly queued: readonly string[] } | null;
   figures(): SchedulerFigures;
@@ -95,10 +95,10 @@ export function createScheduler(services: PeerServices, term: Term, isRestart = 
       const own = changes.filter(concerns);
       if (own.length > 0) actor.send({ type: 'changes', changes: own });
     },
-    predict(pod) {
+    predict(pod, without = []) {
       const { nodeName: _, ...spec } = pod.spec;
       if (actor.snapshot().context.unseen !== null || spec.schedulerName !== schedulerName) return null;
-      return decide({ ...pod, spec, status: {} }, view, services.state(), profile).node;
+      return whileAbsent(view, without, () => decide({ ...pod, spec, status: {} }, view, services.state(), profile).node);
     },
     scheduling() {
       const { queue: { items }, unseen } = actor.snapshot().context;

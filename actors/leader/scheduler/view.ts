@@ -143,6 +143,19 @@ export function forgetPod(view: ClusterView, key: ObjectKey): void {
   if (view.pods.get(key)?.assumed === true) removePod(view, key);
 }
 
+/** Runs `look` on the view as it would be without these pods. Unlike a trial, that also frees their claims and domains. */
+export function whileAbsent<T>(view: ClusterView, pods: readonly Pod[], look: () => T): T {
+  const absent = pods.flatMap((pod) => view.pods.get(keyOf(resources.pods, pod)) ?? []);
+  const { podsCounted } = view;
+  for (const { pod } of absent) removePod(view, keyOf(resources.pods, pod));
+  try {
+    return look();
+  } finally {
+    for (const { pod, node, assumed } of absent) addPod(view, keyOf(resources.pods, pod), pod, node, assumed);
+    view.podsCounted = podsCounted;
+  }
+}
+
 // ── nodes ────────────────────────────────────────────────────────────────────────────────────────────────
 
 function seeNode(view: ClusterView, node: Node): void {

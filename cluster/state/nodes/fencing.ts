@@ -4,6 +4,7 @@ import { fencingLimits } from '../../limits/fencing.ts';
 import {
   fenceLeaseKey,
   fenceLeaseNamespace,
+  hasOptionalLease,
   isLeasedRun,
   isWaivedLease,
   leasedVolumesOf,
@@ -20,18 +21,19 @@ import type { State } from '../state.ts';
 
 /**
  * The terms of a pod's fencing lease. Null unless the pod has the annotation or a replicated volume, or is a scheduled
- * run. The first of these sets the length.
+ * run or a lone worker. The first of these sets the length.
  */
 export function leaseTermsOf(state: State, pod: Pod, electionTimeoutMs?: number): LeaseTerms | null {
   const volumes = replicatedHandlesOf(state, pod);
   const seconds = leaseSecondsOf(pod) ?? (volumes.length > 0 ? volumeLeaseSeconds(electionTimeoutMs) : null);
-  return seconds === null ? runTermsOf(state, pod) : { seconds, volumes };
+  return seconds === null ? optionalTermsOf(state, pod, electionTimeoutMs) : { seconds, volumes };
 }
 
-function runTermsOf(state: State, pod: Pod): LeaseTerms | null {
-  if (!isLeasedRun(pod) || mobilityOf(state, pod) === 'local') return null;
+function optionalTermsOf(state: State, pod: Pod, electionTimeoutMs: number | undefined): LeaseTerms | null {
+  if (!hasOptionalLease(pod) || mobilityOf(state, pod) === 'local') return null;
   if (isWaivedLease(get<Lease>(state, fenceLeaseKey(pod.metadata.uid)))) return null;
-  return { seconds: fencingLimits.runLeaseSeconds, volumes: [], isOptional: true };
+  const seconds = isLeasedRun(pod) ? fencingLimits.runLeaseSeconds : volumeLeaseSeconds(electionTimeoutMs);
+  return { seconds, volumes: [], isOptional: true };
 }
 
 /** Whether a pod on the node may still use the volume, even one that has been deleted by force. */

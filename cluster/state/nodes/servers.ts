@@ -2,10 +2,13 @@
 // Only the role counts: a server that is down or cordoned is still a server.
 
 import { objectKey } from '../../ids.ts';
+import { votersAmong } from '../../log/voters.ts';
 import { memoize } from '../../memoize.ts';
 import { refusesCopies } from '../../objects/kinds/replicated-class.ts';
+import { owningPeer } from '../../objects/network/node-network.ts';
 import { resources } from '../../objects/objects.ts';
 import { isWitnessedPair, isWitnessNode } from '../../objects/records/nodes/witness.ts';
+import { isWorkerNode } from '../../objects/records/nodes/workers.ts';
 import type { Node } from '../../objects/types.ts';
 import { isReadyNode } from '../../objects/conditions.ts';
 import { get, list } from '../query.ts';
@@ -33,6 +36,14 @@ export const isLimitedToTwoCopies = (servers: number): boolean => servers === 2;
 
 /** Whether a witness would have no second server to decide for. */
 export const isTooFewForWitness = (servers: number): boolean => servers < 2;
+
+/** Whether the cluster has the members for three voters, and so keeps its quorum when it loses one. */
+export const hasThreeVoters = (state: State): boolean => votersOf(list<Node>(state, resources.nodes)) >= 3;
+
+const votersOf = memoize((nodes: readonly Node[]): number => {
+  const members = nodes.filter((node) => owningPeer(node) !== null && !isWorkerNode(node));
+  return votersAmong(members.map((node) => (isWitnessNode(node) ? { witness: true } : {})));
+});
 
 export const hasWitnessedPair = (state: State): boolean =>
   isWitnessedPair(storageServersIn(state).length, witnessesIn(state).length);

@@ -114,7 +114,7 @@ function isForOneWriter(state: State, { spec }: PersistentVolumeClaim): boolean 
 }
 
 /** A Deployment names each ReplicaSet after itself and a hash. The name also matches one that was deleted and created again. */
-function deploymentNameOf(pod: Pod): string | null {
+export function deploymentNameOf(pod: Pod): string | null {
   const owner = controllerOf(pod);
   const suffix = `-${pod.metadata.labels?.['pod-template-hash']}`;
   return owner?.kind === 'ReplicaSet' && owner.name.endsWith(suffix) ? owner.name.slice(0, -suffix.length) : null;

@@ -9,6 +9,7 @@ import { allowsManyNodes } from '../../../cluster/objects/kinds/csi.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
+import { isLone } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import { surgeAnnotation } from '../../../cluster/objects/records/applications/surge.ts';
 import { formatSelector } from '../../../cluster/objects/selector.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
@@ -180,7 +181,8 @@ async function groupsOn(site: ChoreContext, { node, staying }: Drain): Promise<G
     const workload = subjectOf(workloadController(pod, () => set));
     if (staying.some(({ subject }) => subject === workload)) continue;
     const maxSurge = Number.parseInt(`${deployment?.spec.strategy?.rollingUpdate?.maxSurge}`);
-    groups.push({ pods, set, surges: maxSurge > 0 && (await canRunTwice(site, pod)) });
+    const maySurge = deployment !== null && maxSurge > 0 && !isLone(deployment);
+    groups.push({ pods, set, surges: maySurge && (await canRunTwice(site, pod)) });
   }
   // A pod that stays keeps its claims on the node, and so the other pods that use them.
   const held = new Set(active.filter((pod) => !groups.some(({ pods }) => pods.includes(pod))).flatMap(claimsOf));

@@ -49,6 +49,7 @@ export async function objectsForNewCluster(
   const surroundings = {
     ...(await surroundingsOf(compose, project, facts)),
     createsExternal: true,
+    isAsUnderDocker,
     isSimulated: Boolean(process.env[workloadVariable]),
     configOf: (name: string) => configs.get(name),
   };

@@ -1,6 +1,6 @@
 // Which pods run under a lease on Shoal, and so stop by themselves and can be replaced without their node's word.
 
-import { leaseSecondsOf, volumeLeaseSeconds } from '../../../cluster/objects/records/nodes/fencing.ts';
+import { isLeasedWorker, leaseSecondsOf, volumeLeaseSeconds } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { isReplicatedVolume } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { Member, Model } from './model.ts';
 import { canReach, volumesOf } from './volumes.ts';
@@ -11,7 +11,7 @@ export function leaseOf({ snapshot, placer: { view } }: Model, { pod, app }: Mem
   const volumes = volumesOf(pod, view.storage).map(({ volume }) => volume);
   const seconds =
     (app.controller === 'ordinals' ? leaseSecondsOf(pod) : null) ??
-    (volumes.some(isReplicatedVolume) ? volumeLeaseSeconds() : null);
+    (volumes.some(isReplicatedVolume) || isLeasedWorker(pod) ? volumeLeaseSeconds() : null);
   const isTied = (): boolean =>
     volumes.some((volume) => view.ordered.filter(({ node }) => canReach(volume, node)).length < 2);
   return seconds === null || isTied() ? null : seconds;

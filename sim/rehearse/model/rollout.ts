@@ -5,6 +5,7 @@ import { boundsOf, resolve } from '../../../actors/leader/controllers/deployment
 import { firstOrdinal, isBelowPartition } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { newStatefulPod, ordinalOf } from '../../../actors/leader/controllers/statefulset/identity.ts';
 import { at, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { isLone } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import type { Deployment, Pod } from '../../../cluster/objects/types.ts';
 import type { DaemonSet, StatefulSet } from '../../../cluster/objects/kinds/workloads.ts';
 import type { Workload } from '../../scenario/runner/applications.ts';
@@ -28,7 +29,8 @@ export function rolloutOf(run: Run, app: App, isRolled: boolean, sets: Workload[
 
   function replicas(): Rollout {
     const isRolling = isRolled && rollsByItself(workload);
-    const isRecreated = isRolling && textAt(workload, 'spec.strategy.type') === 'Recreate';
+    const takesTurns = run.model.snapshot.platform === 'shoal' && isLone(workload as Deployment);
+    const isRecreated = isRolling && (takesTurns || textAt(workload, 'spec.strategy.type') === 'Recreate');
     const scaled = { ...workload, spec: { ...workload.spec, replicas: app.replicas } } as Deployment;
     const { maxSurge, maxUnavailable } = isRolling ? boundsOf(scaled) : { maxSurge: 0, maxUnavailable: 0 };
     const [running] = isRolling ? [] : all();

@@ -31,9 +31,10 @@ export function workload(node, volumes = []) {
 }
 
 /** `prepare` runs once the cluster has formed. Peer 1 leads. */
-export function cluster({ peers = 3, workers, seed = 1, plan = {}, volumeTasks, prepare = () => {} } = {}) {
+export function cluster({ peers = 3, workers, seed = 1, plan = {}, volumeTasks, nodes, prepare = () => {} } = {}) {
   const scene = createScene(calmPlan(seed, peers, workers === undefined ? plan : { ...plan, workers }), {
       volumeTasks,
+      nodes,
     }),
     { world } = scene;
   const state = () => world.checker.history.state;

@@ -27,6 +27,7 @@ const programs = {
   unavailable: { page: () => 503 },
   migrates: { page: (ageMs) => (ageMs < 50_000 ? 503 : 200) },
   slow: { servesAfterMs: 25_000 },
+  busy: { ignoresTerm: true },
 };
 
 const tagOf = ({ image }) => /shop\/\w+:([\w-]+)/.exec(image)?.[1];

@@ -14,7 +14,7 @@ import {
 } from '../../../../cluster/objects/objects.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
-import type { Deployment, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
+import type { Condition, Deployment, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import { isSingleReplica, isWaitingForClaim } from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import { claimable, get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -24,7 +24,7 @@ import type { ControllerDefinition, Note, ReconcileContext, Reconciliation, Step
 import { nothing } from '../controller.ts';
 import { separateSteps, warningOf } from '../steps.ts';
 import {
-  countedStatus, deadlineInMs, hasDeadline, isComplete, rolloutStatus, withStamped, withStatus,
+  countedStatus, deadlineInMs, hasDeadline, isComplete, rolloutStatus, without, withStamped, withStatus,
 } from './status.ts';
 import type { DeploymentStatus } from './status.ts';
 import {
@@ -37,18 +37,27 @@ import {
   replicasOf, shrinkOld,
 } from './rolling.ts';
 import type { Scale } from './rolling.ts';
-import { awaitsRoom, needsOldPodsRoom } from './room.ts';
+import { pendingPrefetch } from './prefetch.ts';
+import { awaitsRoom, blockedPodOf } from './room.ts';
+import type { Predict } from './room.ts';
+import { imageWaitCondition } from '../../../../cluster/objects/records/applications/image-wait.ts';
+import { awaitsTurn, isLone, isReadyForTurn } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { finishedSteps } from './finished.ts';
 import { isFinished } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 
-export const deploymentController: ControllerDefinition = {
+export const createDeploymentController = (predict: Predict): ControllerDefinition => ({
   name: 'deployment',
   component: 'deployment-controller',
   keysOf: deploymentsOf,
   allKeys: (state) =>
     list<Deployment>(state, resources.deployments).map((d) => keyOf(resources.deployments, d)),
-  reconcile: reconcileDeployment,
-};
+  reconcile: (state, key, context) => reconcileDeployment(state, key, { ...context, predict }),
+});
+
+type Context = ReconcileContext & { readonly predict: Predict };
+
+/** How often an update whose new pod can't be placed asks whether it would fit without the old one. */
+const roomRecheckMs = 2_000;
 
 /** One Deployment with its ReplicaSets, sorted into the current one and the others (oldest first). */
 interface Rollout {
@@ -56,9 +65,11 @@ interface Rollout {
   readonly newSet: ReplicaSet | null;
   readonly oldSets: readonly ReplicaSet[];
   readonly all: readonly ReplicaSet[];
+  /** Set while the old pod runs on only because a node lacks the new images. */
+  readonly imageWait?: Condition;
 }
 
-export function reconcileDeployment(state: State, key: string, context: ReconcileContext): Reconciliation {
+function reconcileDeployment(state: State, key: string, context: Context): Reconciliation {
   const deployment = get<Deployment>(state, key as ObjectKey);
   if (deployment === null) return nothing;
   const claimed = claim(
@@ -98,7 +109,7 @@ function deploymentsOf(state: State, { key, object, previous }: Change): readonl
     });
     return owned.length > 0 ? [...new Set(owned)] : adopters(state, namespace, object as ReplicaSet);
   }
-  // Recreate waits for the last old pod to go, and a rolling update for a new one to ask for its claim or its room.
+  // Recreate waits for the last old pod to go, and a rolling update for a new one to ask for its claim, turn or room.
   if (resource !== resources.pods || previous === null) return [];
   const owner = controllerOf(object);
   if (owner?.kind !== 'ReplicaSet') return [];
@@ -146,7 +157,7 @@ function pausedCondition(deployment: Deployment, nowWallMs: number): Deployment 
 
 // ── the three ways ───────────────────────────────────────────────────────────────────────────────────────
 
-function rollingUpdate(state: State, rollout: Rollout, context: ReconcileContext): Reconciliation {
+function rollingUpdate(state: State, rollout: Rollout, context: Context): Reconciliation {
   const { deployment, newSet, oldSets, all } = rollout;
   if (newSet === null) return createNewSet(state, rollout, context);
   const numbered = numberNewSet(rollout, newSet, context);
@@ -158,21 +169,43 @@ function rollingUpdate(state: State, rollout: Rollout, context: ReconcileContext
   return handOver(state, rollout, newSet, context) ?? finish(rollout, context);
 }
 
-const awaitsHandOver = (pod: Pod): boolean => isSingleReplica(pod) && isWaitingForClaim(pod) && isActive(pod);
+/** A pod asks for its claim or its turn only once it has its images. */
+const awaitsHandOver = (pod: Pod): boolean =>
+  isActive(pod) && (isReadyForTurn(pod) || (isSingleReplica(pod) && isWaitingForClaim(pod)));
 
-/** Stops the old pod although the new one isn't available, because the new one needs its claim or its room. */
-function handOver(state: State, rollout: Rollout, newSet: ReplicaSet, context: ReconcileContext): Reconciliation | null {
-  const shrunk = rollout.oldSets.filter((set) => replicasOf(set) > 0).map((set) => ({ set, replicas: 0 }));
-  if (shrunk.length === 0) return null;
+/** Stops the old pod although the new one isn't available, because the new one needs its claim, its turn or its room. */
+function handOver(state: State, rollout: Rollout, newSet: ReplicaSet, context: Context): Reconciliation | null {
+  const { deployment, oldSets } = rollout;
+  if (oldSets.every((set) => replicasOf(set) === 0)) return null;
   const pod = claimable<Pod>(state, resources.pods, newSet)
     .find((each) => controllerOf(each)?.uid === newSet.metadata.uid && awaitsHandOver(each));
-  if (pod === undefined && !needsOldPodsRoom(state, rollout.deployment, newSet, rollout.oldSets, context)) return null;
-  const message = pod === undefined ? 'Stopping the old pod first: there is no room for the new pod beside it'
-    : `Stopping the old pod first: the new pod ${pod.metadata.name} has its images, `
-    + 'and only one of them may write to their claim at a time';
+  if (pod !== undefined) {
+    // Once the Deployment has ceased to be lone, the pod is about to start beside the old one.
+    if (awaitsTurn(pod) && !isLone(deployment)) return null;
+    const limit = awaitsTurn(pod) ? 'run' : 'write to their claim';
+    const why = `the new pod ${pod.metadata.name} has its images, and only one of them may ${limit} at a time`;
+    return stopOldPod(rollout, why, context);
+  }
+  const blocked = blockedPodOf(state, { deployment, newSet, oldSets }, context.predict, context);
+  if (blocked === null) return null;
+  if (blocked.node === null) return awaitRoom(rollout, [], context);
+  const prefetch = pendingPrefetch(state, { set: newSet, pod: blocked.pod, nodeName: blocked.node }, context);
+  if (prefetch !== null) return awaitRoom({ ...rollout, imageWait: prefetch.condition }, prefetch.ops, context);
+  return stopOldPod(rollout, `the new pod can't be placed beside it, but fits on ${blocked.node} without it`, context);
+}
+
+function stopOldPod(rollout: Rollout, why: string, context: ReconcileContext): Reconciliation {
+  const shrunk = rollout.oldSets.filter((set) => replicasOf(set) > 0).map((set) => ({ set, replicas: 0 }));
+  const message = `Stopping the old pod first: ${why}`;
   const note: Note = { object: rollout.deployment, type: 'Normal', reason: 'HandingOverClaim', message };
   const { steps } = conclude(rollout, shrunk, [], context, 'rollout');
   return { steps: steps.map((step) => ({ ...step, notes: [note, ...step.notes ?? []] })) };
+}
+
+/** Any change of a node, a volume or another pod may let the new pod fit without the old one, so this looks again. */
+function awaitRoom(rollout: Rollout, ops: readonly Op[], context: ReconcileContext): Reconciliation {
+  const steps = [...(ops.length > 0 ? [{ ops }] : []), ...finish(rollout, context).steps];
+  return steps.length > 0 ? { steps } : { steps, requeueAfterMs: roomRecheckMs };
 }
 
 function recreate(state: State, rollout: Rollout, context: ReconcileContext): Reconciliation {
@@ -248,7 +281,8 @@ function conclude(
   const status = kind === 'counted'
     ? countedStatus(deployment, all, newSet, context.nowWallMs)
     : rolloutStatus(deployment, all, newSet, context.nowWallMs);
-  const next = withStatus(deployment, status);
+  const conditions = [...without(status.conditions, imageWaitCondition), ...rollout.imageWait ? [rollout.imageWait] : []];
+  const next = withStatus(deployment, { ...status, conditions });
   if (next !== null) ops.push(updateOp(resources.deployments, deployment, next));
   if (ops.length > 0) return { steps: [{ ops, notes }, ...pruning] };
   if (pruning.length > 0) return { steps: pruning };

@@ -99,16 +99,18 @@ function reconcile(state: State, key: ObjectKey, { newUid, nowWallMs }: Reconcil
   const { name } = splitKey(key),
     [namespace = '', ownerUid = ''] = name.split('.'),
     stored = get<SpareImages>(state, key);
-  const active = dependents(state, ownerUid)
+  const all = dependents(state, ownerUid)
     .flatMap((each) => (splitKey(each.key).resource === resources.pods ? (each.object as Pod) : []))
-    .filter((pod) => sparesKeyOf(pod) === key && isActive(pod) && mobilityOf(state, pod) !== 'local');
+    .filter((pod) => sparesKeyOf(pod) === key && isActive(pod));
+  if (stored !== null && hasServedUpdate(stored, all)) return writeOne(deleteOp(spareImages, stored));
+  const active = all.filter((pod) => mobilityOf(state, pod) !== 'local');
   // Once a pod runs, its node can pass the image on.
   const pods = active.filter(({ status }) => status?.phase === 'Running').sort(newestFirst),
     [pod] = pods;
   // During a failover no pod runs, and that is when the scheduler needs the record.
   if (pod === undefined && stored !== null && (active.length > 0 || wantsPods(state, stored, ownerUid))) return later;
   const pullSecrets = pod === undefined ? [] : pullSecretNames(state, pod).slice(0, spareLimits.imagesMax),
-    images = imagesOf(state, pods, pullSecrets),
+    images = spareImagesOf(state, pods, pullSecrets),
     owner = pod && controllerOf(pod);
   if (!pod || !owner || images.length === 0) return stored === null ? nothing : writeOne(deleteOp(spareImages, stored));
 
@@ -126,6 +128,10 @@ function reconcile(state: State, key: ObjectKey, { newUid, nowWallMs }: Reconcil
   return writeOne(createOp(spareImages, newborn(record, { uid: newUid(), nowWallMs })));
 }
 
+/** The update that has asked for the record is over. Its pods may need no spares, or other holders. */
+const hasServedUpdate = ({ isAwaited }: SpareImages, pods: readonly Pod[]): boolean =>
+  isAwaited === true && pods.some(({ status }) => status?.phase === 'Running');
+
 const newestFirst = ({ metadata: a }: Pod, { metadata: b }: Pod): number =>
   compareRanks([b.creationTimestamp ?? '', b.name], [a.creationTimestamp ?? '', a.name]);
 
@@ -135,7 +141,7 @@ function wantsPods(state: State, { namespace, owner }: SpareImages, uid: string)
   return workload?.metadata.uid === uid && (numberAt(workload, 'spec.replicas') ?? 0) > 0;
 }
 
-function imagesOf(state: State, pods: readonly Pod[], pullSecrets: readonly string[]): SpareImage[] {
+export function spareImagesOf(state: State, pods: readonly Pod[], pullSecrets: readonly string[]): SpareImage[] {
   const images = new Map<string, SpareImage>();
   for (const pod of pods) {
     for (const image of imagesToStart(pod)) {

@@ -16,7 +16,7 @@ import { forbidden } from '../shared/validate.ts';
 import type { Errors, Loose } from '../shared/validate.ts';
 import { resizedSpec, validateResize } from './pod-resize.ts';
 import { validateAppArmorAnnotations, validateAppArmorUpdate } from '../shared/apparmor.ts';
-import { isLeasedRun, leaseSecondsOf } from '../../../objects/records/nodes/fencing.ts';
+import { hasOptionalLease, leaseSecondsOf } from '../../../objects/records/nodes/fencing.ts';
 
 const loose = (object: KubeObject): Loose<Pod> => object as Loose<Pod>;
 
@@ -79,7 +79,7 @@ export const pod: Resource = kind({
     // A negative period means the shortest one.
     const seconds = spec?.terminationGracePeriodSeconds ?? 30;
     // A fenced pod must stay until its node has stopped it or its lease has expired.
-    const shortest = seconds < 0 || leaseSecondsOf(object as Pod) !== null || isLeasedRun(object as Pod) ? 1 : 0;
+    const shortest = seconds < 0 || leaseSecondsOf(object as Pod) !== null || hasOptionalLease(object as Pod) ? 1 : 0;
     return mayBeRunning(object) ? Math.max(seconds, shortest) : 0;
   },
   acceptsGrace: mayBeRunning,

@@ -14,6 +14,8 @@ export interface SpareImages extends KubeObject {
   /** The names of the pods' pull secrets. A worker doesn't get the Secrets themselves. */
   readonly pullSecrets: readonly string[];
   readonly holders: readonly SpareHolder[];
+  /** No pod runs yet, and an update waits for these images. They may take as much of a disk as a pod's own pull. */
+  readonly isAwaited?: boolean;
 }
 
 export interface SpareImage {

@@ -10,13 +10,13 @@ import { scheduleOf } from '../projects/schedules.ts';
 
 /** Set in a StatefulSet's pod template. Its value is the length of the lease. */
 export const fenceAnnotation = 'shoal.dev/fenced-failover-seconds';
-/** Set by the StatefulSet or Job controller on a pod that no release without fencing can ever run. */
+/** Set by a controller on a pod that no release without fencing can ever run. */
 export const alwaysFencedAnnotation = 'shoal.dev/always-fenced';
 /** On a Lease: the `namespace/name` of its pod. */
 export const fencedPodAnnotation = 'shoal.dev/fenced-pod';
 /** On a Lease: the handles of its pod's replicated volumes, separated by commas. */
 const fencedVolumesAnnotation = 'shoal.dev/fenced-volumes';
-/** On a scheduled run's Lease: why its node can't fence it. The run goes on without a fence, and never fails over. */
+/** On an optional Lease: why its node can't fence the pod. That runs without a fence, and has no fenced failover. */
 export const notFencedAnnotation = 'shoal.dev/not-fenced';
 
 /** The reason in the status of a container that the watchdog has killed. Its message says why the lease expired. */
@@ -27,7 +27,7 @@ export interface LeaseTerms {
   readonly seconds: number;
   /** The handles of the pod's replicated volumes. */
   readonly volumes: readonly string[];
-  /** Set for a scheduled run without replicated volumes, which may start even if its node can't fence it. */
+  /** Set for a scheduled run or lone worker without replicated volumes. It starts even if its node can't fence it. */
   readonly isOptional?: true;
 }
 
@@ -63,6 +63,12 @@ export const leaseSecondsOf = (pod: Pod): number | null =>
 export const isLeasedRun = (pod: Pod): boolean =>
   scheduleOf(pod) !== undefined && pod.metadata.annotations?.[alwaysFencedAnnotation] !== undefined;
 
+/** Whether the pod is a lone worker that is to be fenced even without a replicated volume. */
+export const isLeasedWorker = (pod: Pod): boolean =>
+  pod.metadata.annotations?.[alwaysFencedAnnotation] !== undefined && controllerOf(pod)?.kind === 'ReplicaSet';
+
+export const hasOptionalLease = (pod: Pod): boolean => isLeasedRun(pod) || isLeasedWorker(pod);
+
 export const isWaivedLease = (lease: Lease | null): boolean =>
   lease?.metadata.annotations?.[notFencedAnnotation] !== undefined;
 
@@ -72,7 +78,7 @@ export function failsOver(pod: Pod): boolean {
   return leaseSecondsOf(pod) !== null || (kind !== undefined && kind !== 'DaemonSet');
 }
 
-/** The lease that a replicated volume gives a pod, long enough to outlast an election. */
+/** The lease of a lone worker or a pod with a replicated volume, long enough to outlast an election. */
 export function volumeLeaseSeconds(electionTimeoutMs = 0): number {
   const { electionMarginMs, renewalsPerLease } = fencingLimits;
   const neededMs = ((electionTimeoutMs + electionMarginMs) * renewalsPerLease) / (renewalsPerLease - 1);

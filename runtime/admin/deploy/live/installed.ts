@@ -9,6 +9,7 @@ import { computer } from '../../../client/computer.ts';
 import { managedByLabel, manager, serviceLabel } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { notesAnnotation } from '../translate/deployed.ts';
+import { loneAnnotation } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { withNotedLimits } from '../translate/process-limits.ts';
 
 export const kinds = {
@@ -117,6 +118,7 @@ async function replaceSpec(client: Client, object: Manifest, existing: KubeObjec
   const annotations = {
     ...existing.metadata.annotations,
     [notesAnnotation]: object.metadata.annotations?.[notesAnnotation],
+    [loneAnnotation]: object.metadata.annotations?.[loneAnnotation],
   };
   const value = { replicas: at(existing, 'spec.replicas'), ...(marked['spec'] as object) };
   const url = `${await client.pathOf(object, textAt(object, 'metadata.namespace'))}/${object.metadata.name}`;

@@ -8,6 +8,7 @@ import {
   stoppedReplicasAnnotation,
 } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
+import { imageWaitCondition, imageWaitReasons } from '../../../../cluster/objects/records/applications/image-wait.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import { endOf } from '../../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../../cluster/objects/kinds/job.ts';
@@ -88,6 +89,10 @@ export function rolloutVerdict(
   const running = wanted - finished.length;
   if (running >= 0 && [updatedReplicas, replicas, availableReplicas].every((count) => count === running))
     return { state: 'done', text: running === 0 && wanted > 0 ? 'finished' : `${running} of ${wanted} ready` };
+  // Until the images are there, the new pod's lack of room or quota is not what holds the update up.
+  const imageWait = conditionOf(status.conditions, imageWaitCondition);
+  if (imageWait !== null)
+    return { state: imageWait.reason === imageWaitReasons.failed ? 'stuck' : 'waiting', text: imageWait.message ?? '' };
   // The Deployment's own condition may be that of an earlier template, which lasts until the new pods are ready.
   const refusal = conditionOf(newest?.status?.conditions, 'ReplicaFailure');
   if (refusal?.status === 'True') return { state: 'stuck', text: refusal.message ?? "its pods can't be created" };

@@ -4,6 +4,7 @@ import { sameContent } from '../../../../cluster/canonical.ts';
 import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
 import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { controllerOf } from '../../../../cluster/objects/objects.ts';
+import { waitingForTurn } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
 import type { VolumeSummary } from '../../../../cluster/state/volumes/volume-listing.ts';
@@ -76,10 +77,12 @@ export function startedIn(units: readonly Unit[], pods: readonly Pod[]): string[
   return [...new Set(started.map(({ name }) => name))];
 }
 
+const startingReasons: readonly unknown[] = ['ContainerCreating', waitingForTurn];
+
 /** The names of the units of which a node is pulling or creating a container with the unit's images. */
 export function startingIn(units: readonly Unit[], pods: readonly Pod[]): string[] {
   const isStarting = ({ status }: Pod): boolean =>
-    (status?.containerStatuses ?? []).some(({ state }) => state?.waiting?.reason === 'ContainerCreating');
+    (status?.containerStatuses ?? []).some(({ state }) => startingReasons.includes(state?.waiting?.reason));
   return [...new Set(units.filter((unit) => podsWithImagesOf(unit, pods).some(isStarting)).map(({ name }) => name))];
 }
 

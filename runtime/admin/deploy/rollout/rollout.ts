@@ -18,6 +18,7 @@ import { claimsNamedBy } from '../translate/deployed.ts';
 import type { Seed } from '../translate/seed.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isReadyForTurn } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { jobVerdict, patienceMs, rolloutVerdict, withOldPods, terminationOf } from '../live/verdict.ts';
 import type { Expectation, Verdict } from '../live/verdict.ts';
 import { mayRun, podsOf, startWorkload, stoppedReplicasOf, stopWorkload } from '../live/stop.ts';
@@ -218,6 +219,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
       if (verdict.state !== task.verdict.state || verdict.pod?.metadata.uid !== task.verdict.pod?.metadata.uid)
         task.stateSinceMs = computer().nowMs();
       task.verdict = verdict;
+      if (waitsForLastJob(task)) task.phaseSinceMs = computer().nowMs();
       if (seed && seeding) await followSeed(task, seed);
       else if (verdict.state === 'done' || hasWaitedForOldPod(task, options.timeoutMs)) finish(task, verdict);
     }
@@ -306,6 +308,12 @@ function lacksPrograms({ pod }: Verdict): boolean {
 function hasWaitedForOldPod({ verdict: { state, pod }, stateSinceMs }: Task, timeoutMs: number): boolean {
   const graceMs = (pod?.spec.terminationGracePeriodSeconds ?? 0) * 1000;
   return state === 'stopping' && computer().nowMs() - stateSinceMs > Math.min(timeoutMs, graceMs + patienceMs / 2);
+}
+
+/** A lone worker may use all of its grace period to finish a job, which doesn't count against its successor's time. */
+function waitsForLastJob({ verdict: { pod }, stateSinceMs }: Task): boolean {
+  if (pod === undefined || !isReadyForTurn(pod)) return false;
+  return computer().nowMs() - stateSinceMs < (pod.spec.terminationGracePeriodSeconds ?? 0) * 1000;
 }
 
 function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Task, timeoutMs: number): boolean {

@@ -60,6 +60,8 @@ export interface Surroundings {
   readonly isPreview?: boolean | undefined;
   /** The objects are for a simulation, which has no ingress and no visitors, so Traefik's labels aren't read. */
   readonly isSimulated?: boolean;
+  /** The objects are for a test template, whose services stay in place and run on through a partition. */
+  readonly isAsUnderDocker?: boolean;
   /** The middlewares that an administrator has defined for all projects, with the guards in each. */
   readonly sharedMiddlewares?: Readonly<Record<string, readonly Guard[]>> | undefined;
   /** As Compose knows it. The translation gets the project under its namespace's name. */

@@ -18,6 +18,7 @@ import {
   unlessEmpty,
 } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
+import { isLoneWorker, loneMarkOf, loneStrategyOf } from './lone-workers.ts';
 import { loopbackPortsOf, withHostPorts } from './loopback.ts';
 import { folderExclusionOf, isNamed, scratchPathsOf, mountsOf } from './mounts.ts';
 import { sharedNetworksOf } from './shared-networks.ts';
@@ -143,6 +144,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const hostPorts = loopbackPortsOf(context);
   const strategy = strategyOf(context, claims, replicas ?? 1, hostPorts.length > 0),
     overlaps = !isOneOff && strategy.overlaps;
+  const isLone = !isOneOff && isLoneWorker(context, reach, replicas);
   const { container, objects } = containerOf(context),
     mounted = mountsOf(context),
     devices = devicesOf(context);
@@ -194,7 +196,8 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     hash: isOneOff ? hashOf(job) : undefined,
   };
   const name = workloadName(context.name, index);
-  const metadata = { ...metadataOf(context), name, annotations: { [notesAnnotation]: JSON.stringify(notes) } },
+  const ownAnnotations = { [notesAnnotation]: JSON.stringify(notes), ...loneMarkOf(context, isLone) };
+  const metadata = { ...metadataOf(context), name, annotations: ownAnnotations },
     selector = { matchLabels: selectorOf(context.name) };
   return {
     name: objectName(context.name),
@@ -208,7 +211,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
             replicas,
             selector,
             minReadySeconds: minReadySecondsOf(lifecycle),
-            strategy: strategy.value,
+            strategy: loneStrategyOf(context, isLone) ?? strategy.value,
             template,
           },
         },

@@ -5,7 +5,8 @@ import { conditionOf } from '../../../../cluster/objects/conditions.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { matchesSelector } from '../../../../cluster/objects/selector.ts';
-import type { Condition, KubeObject, LabelSelector, Node, Pod } from '../../../../cluster/objects/types.ts';
+import { isLone } from '../../../../cluster/objects/records/applications/lone-workers.ts';
+import type { Condition, Deployment, KubeObject, LabelSelector, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import { matchesNodeAffinity } from '../../../../cluster/objects/kinds/node-affinity.ts';
 import { countReplicas, currentVersion, isAvailable, isReplica, isWorkload, missingReason } from '../applications.ts';
@@ -92,9 +93,10 @@ function strategyOf(workload: Workload): string {
 const isHeldBySpreading = ({ status }: Pod): boolean =>
   blamesSpreading(conditionOf(status?.conditions, 'PodScheduled')?.message ?? '');
 
-/** Whether a workload has the strategy Recreate. Its owner accepts that a rollout takes it down. */
-export const isRecreated = ({ spec }: Workload): boolean =>
-  (spec as { strategy?: { type?: string } }).strategy?.type === 'Recreate';
+/** Whether a workload is lone, or has the strategy Recreate. Its owner accepts that a rollout takes it down. */
+export const isRecreated = (workload: Workload): boolean =>
+  at(workload, 'spec.strategy.type') === 'Recreate' ||
+  (workload.kind === 'Deployment' && isLone(workload as Deployment));
 
 /** A budget that allows no eviction although every replica is ready will never allow one. */
 const drain: Rule = (cluster, workload, pods) => {

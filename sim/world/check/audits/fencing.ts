@@ -1,6 +1,6 @@
 // Fenced failover, by the true time: a pod runs only under its lease, and is replaced only after it (docs/guides/fencing.md).
 
-import { resources } from '../../../../cluster/objects/objects.ts';
+import { controllerOf, resources } from '../../../../cluster/objects/objects.ts';
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../cluster/objects/kinds/storage.ts';
 import type { Lease, Node, Pod } from '../../../../cluster/objects/types.ts';
@@ -54,7 +54,7 @@ export function auditFencing({ report, nowMs, drift, history }: AuditContext): A
         const leaseMs = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000,
           hasVolumes = lease.metadata.annotations?.['shoal.dev/fenced-volumes'] !== undefined;
         const asked = annotatedMsOf(pod) || (isLeasedRun(pod) && !hasVolumes ? runLeaseMs : 0);
-        const longestMs = hasVolumes ? Math.max(asked, volumeLeaseMs.max) : asked;
+        const longestMs = hasVolumes || isLeasedWorker(pod) ? Math.max(asked, volumeLeaseMs.max) : asked;
         if (leaseMs < (asked || volumeLeaseMs.min) || leaseMs > longestMs) {
           report(
             oracle,
@@ -123,13 +123,18 @@ const isReplicated = ({ spec }: PersistentVolume): boolean => spec.csi?.driver =
 const isLeasedRun = ({ metadata }: Pod): boolean =>
   metadata.labels?.['shoal.dev/schedule'] !== undefined && metadata.annotations?.['shoal.dev/always-fenced'] === 'true';
 
+const isLeasedWorker = (pod: Pod): boolean =>
+  controllerOf(pod)?.kind === 'ReplicaSet' && pod.metadata.annotations?.['shoal.dev/always-fenced'] === 'true';
+
 const isWaived = (view: View, { metadata }: Pod): boolean =>
   view.get<Lease>(resources.leases, 'kube-node-lease', `fence-${metadata.uid}`)?.metadata.annotations?.[
     'shoal.dev/not-fenced'
   ] !== undefined;
 
 const isFenced = (view: View, pod: Pod): boolean =>
-  annotatedMsOf(pod) > 0 || (isLeasedRun(pod) && !isWaived(view, pod)) || volumesOf(view, pod).some(isReplicated);
+  annotatedMsOf(pod) > 0 ||
+  ((isLeasedRun(pod) || isLeasedWorker(pod)) && !isWaived(view, pod)) ||
+  volumesOf(view, pod).some(isReplicated);
 
 const isTiedToNode = (view: View, pod: Pod): boolean =>
   volumesOf(view, pod).some((volume) => volume.spec.nodeAffinity !== undefined && !isReplicated(volume));

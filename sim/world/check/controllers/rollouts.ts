@@ -59,7 +59,7 @@ export function createRolloutsOracle(
     return [since, ...near.map(({ revision }) => revision).filter((revision) => revision < until)];
   }
 
-  /** Whether a pod of the Deployment waited for its claim, or for room beside it, at `seen` or later, so that the old one had to stop first. */
+  /** Whether a pod of the Deployment waited for its claim, its turn or room, at `seen` or later, so that the old one had to stop first. */
   function wasClaimWanted(seen: number, key: ObjectKey): boolean {
     const { namespace, name } = splitKey(key), prefix = `${resources.pods}/${namespace}/`;
     return history.after(prefix, 0, Infinity).some((change) => change.key.startsWith(`${prefix}${name}-`)
@@ -167,7 +167,8 @@ const amount = (value: number | string, of: number, round = Math.floor): number 
   (typeof value === 'number' ? value : round(Number.parseInt(value, 10) * of / 100));
 
 function wantsClaim({ metadata, status }: Pod): boolean {
-  if (status?.containerStatuses?.[0]?.state?.waiting?.reason === 'WaitingForClaim') return true;
+  const waitingReason = status?.containerStatuses?.[0]?.state?.waiting?.reason;
+  if (waitingReason === 'WaitingForClaim' || waitingReason === 'WaitingForTurn') return true;
   const isUnplaced = status?.conditions?.some(({ reason }) => reason === 'Unschedulable') === true;
-  return isUnplaced && metadata.annotations?.['shoal.dev/single-replica'] === 'true';
+  return isUnplaced && ['shoal.dev/single-replica', 'shoal.dev/awaits-turn'].some((key) => metadata.annotations?.[key] === 'true');
 }
