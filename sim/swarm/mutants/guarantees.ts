@@ -87,6 +87,20 @@ export const guaranteeMutants: readonly Mutant[] = [
     { classes: ['outage'], users: ['singleton'] },
   ),
   mutant(
+    'turn-passes-early',
+    'never-runs-twice',
+    "a lone worker's next pod starts while the last one is still stopping",
+    [`${controllers}/lone-workers.ts`, '=> holdsTurn(state, pod))', '=> isActive(pod) && holdsTurn(state, pod))'],
+    calm('loner'),
+  ),
+  mutant(
+    'fence-not-awaited',
+    'never-runs-twice',
+    "a lone worker's next pod starts before the lease of the one on a lost node has expired",
+    [`${controllers}/lone-workers.ts`, 'return leaseTermsOf(state, pod) !== null;', 'return false;'],
+    { classes: ['outage', 'partition'], users: ['loner'], minutes: 3 },
+  ),
+  mutant(
     'prefers-the-opposite',
     'preferences-count',
     'preferred node affinity repels',

@@ -31,6 +31,7 @@ import { startImporter } from './importer.ts';
 import { startJobber } from './jobber.ts';
 import { startKeeper } from './keeper.ts';
 import { startLodger } from './lodger.ts';
+import { startLoner } from './loner.ts';
 import { earlierUserNames, userNames } from '../../world/faults/users.ts';
 import { startNotable } from './notable.ts';
 import { startOperator } from './operator.ts';
@@ -177,6 +178,7 @@ export function startUsers(world: World, isRead = (_namespace: string): boolean 
   if (nodes.length > 1) user('operator', (client) => startOperator(client, { ...watching, ...during }));
   user('placer', (client) => startPlacer(client, { nodes, ...during }));
   user('singleton', (client) => startSingleton(client, during));
+  user('loner', (client) => startLoner(client, during));
   user('scaler', (client) => startScaler(client, world, during));
   user('dispatcher', (client) => startDispatcher(client, during));
   user('mounter', (client) => startMounter(client, during));

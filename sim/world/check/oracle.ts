@@ -107,6 +107,7 @@ export const oracles = {
   'scales-as-told': 'an autoscaler follows its metrics, within its bounds, policies and windows',
   'fails-over-as-told': 'pods leave a failed node no sooner than the manual says, and are rebalanced only as it says',
   'runs-under-lease': 'a fenced pod runs only under its lease, and is replaced only after it',
+  'never-runs-twice': 'a lone worker has one running pod at most, and is fenced if the cluster has three voters',
   'preferences-count': 'a pod goes to a node that it clearly prefers, if it fits there',
   'services-as-told': 'routes, load balancer addresses and endpoints follow from Services and pods',
   'avoids-broken-paths': 'a node soon stops routing to endpoints that it can\'t reach',

@@ -98,6 +98,7 @@ const subjects = {
       'database',
       'daemon',
       'singleton',
+      'loner',
       'elector',
       'operator',
       'tuner',

@@ -13,7 +13,7 @@ export const userNames: readonly string[] = [
   ...earlierUserNames,
   'singleton', 'scaler', 'dispatcher', 'mounter', 'claimant', 'networker', 'resizer', 'planner', 'tinkerer',
   'monitor', 'extender', 'signer', 'tuner', 'elector', 'announcer', 'keeper', 'publisher', 'subscriber',
-  'attacher', 'gadgeteer', 'pusher', 'archivist', 'hoarder',
+  'attacher', 'gadgeteer', 'pusher', 'archivist', 'hoarder', 'loner',
 ];
 
 /** Those that may meet in any run. Most of them expect room for their objects, so the hoarder has seeds of its own. */

@@ -17,6 +17,7 @@ import { auditFloatingIps } from './floating-ips.ts';
 import { auditIdentities } from './identities.ts';
 import { auditImages } from './images.ts';
 import { auditJobPolicies } from './job-policies.ts';
+import { auditLoneWorkers } from './lone-workers.ts';
 import { auditMounts } from './mounts.ts';
 import { auditMoves } from './moves.ts';
 import { auditNetworkPolicies } from './network-policies.ts';
@@ -40,6 +41,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditMoves,
   auditFencing,
   auditFencedEnds,
+  auditLoneWorkers,
   auditPlacement,
   auditServices,
   auditNetworkPolicies,
