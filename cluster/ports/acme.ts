@@ -79,14 +79,19 @@ export type AcmeReply =
   | { readonly type: 'request'; readonly csr: string }
   | { readonly type: 'order'; readonly url: string; readonly status: OrderStatus }
   | { readonly type: 'certificate'; readonly chain: string; readonly notBeforeMs: number; readonly notAfterMs: number }
-  /** The order has failed for good. With `challenge`, the authority didn't get a challenge's answer. */
+  /**
+   * The order has failed for good. With `challenge`, the authority didn't get a challenge's answer. With `record`, it
+   * has lost the order.
+   */
   | {
       readonly type: 'refused';
-      readonly of: 'challenge' | 'request';
+      readonly of: 'challenge' | 'request' | 'record';
       readonly detail: string;
       /** The names that the authority objects to, if it says which. */
       readonly culprits?: readonly string[];
       readonly retryAfterMs?: number;
     }
+  /** The authority can't find the order, a part of it, or the account. It may have read from a replica that lags. */
+  | { readonly type: 'not-found'; readonly detail: string }
   /** The call may or may not have had its effect. */
   | { readonly type: 'unavailable'; readonly detail: string; readonly retryAfterMs?: number };

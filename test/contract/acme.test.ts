@@ -133,12 +133,12 @@ function contract(title, start) {
     );
   });
 
-  test('a wrong answer to the challenge ends the order, and an unknown order is refused', async () => {
+  test('a wrong answer to the challenge ends the order, and an unknown order is not found', async () => {
     const { url } = await step({ type: 'create', names: ['silent.example.test'] });
     await step({ type: 'accept', url });
     const { type, of, detail } = await decided(url);
     assert.equal([type, of, detail.includes('\x1b')], ['refused', 'challenge', false]);
-    assert.is((await step({ type: 'inspect', url: `${url}9` })).type, 'refused');
+    assert.is((await step({ type: 'inspect', url: `${url}9` })).type, 'not-found');
   });
 
   test('an order is found again among many', async () => {

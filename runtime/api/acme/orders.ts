@@ -27,6 +27,7 @@ export async function takeStep(call: OrderCall, signal: AbortSignal): Promise<Ac
     const detail = brief(messageOf(error));
     if (!(error instanceof AuthorityError)) return { type: 'unavailable', detail };
     const { status, retryAfterMs } = error;
+    if (error.isUnknownAccount || (status === 404 && call.type !== 'create')) return { type: 'not-found', detail };
     // An order that exists outlasts a rate limit.
     const isFinal = status < 500 && (status !== 429 || call.type === 'create');
     // With only one culprit, authorities name it in the text.

@@ -14,11 +14,14 @@ export class AuthorityError extends Error {
   readonly retryAfterMs: number;
   /** The identifiers of its subproblems. */
   readonly names: readonly string[];
+  readonly isUnknownAccount: boolean;
 
-  constructor(status: number, detail: string, retryAfter = '', names: readonly string[] = []) {
-    super(detail || `status ${status}`);
+  /** `problem` is the answer's body (RFC 7807). */
+  constructor(status: number, problem: unknown, retryAfter = '') {
+    super(textAt(problem, 'detail') || `status ${status}`);
     this.status = status;
-    this.names = names;
+    this.names = listAt(problem, 'subproblems').map((each) => textAt(each, 'identifier.value'));
+    this.isUnknownAccount = textAt(problem, 'type').endsWith(':accountDoesNotExist');
     this.retryAfterMs = retryAfterMs(retryAfter, Date.now(), acmeLimits.retryAfterMsMax);
   }
 }
@@ -39,8 +42,7 @@ acme.axios.defaults.adapter = async (config) => {
     body.length > 0 && headers['content-type']?.includes('json') ? JSON.parse(`${body}`) : `${body}`;
   // The library repeats a request whose nonce was stale.
   if (status >= 400 && !textAt(data, 'type').endsWith(':badNonce')) {
-    const names = listAt(data, 'subproblems').map((each) => textAt(each, 'identifier.value'));
-    throw new AuthorityError(status, textAt(data, 'detail'), headers['retry-after'], names);
+    throw new AuthorityError(status, data, headers['retry-after']);
   }
   // The library hands on only the body.
   const nextPage = /<([^>]+)>;\s*rel="?next\b/.exec(String(headers['link']))?.[1];

@@ -100,7 +100,7 @@ export function createSimAcme(scheduler: SimScheduler, { isRouted, addresses }: 
   function step(call: OrderCall): AcmeReply {
     if (call.type === 'create') return create(call.names, call.accountKey);
     const order = orders[Number(call.url.split('/').at(-1))];
-    if (order?.accountKey !== call.accountKey) return { type: 'refused', of: 'request', detail: 'no such order' };
+    if (order?.accountKey !== call.accountKey) return { type: 'not-found', detail: 'no such order' };
     if (call.type === 'accept' && order.status === 'pending') {
       order.status = 'validating';
       later(workMs, () => {

@@ -170,6 +170,27 @@ test('a renewal that fails is a problem before the certificate expires, and an o
   assert.is(acme.orders.length, 2);
 });
 
+test('an order outlasts a passing 404, and one that stays lost is placed again without blaming the Ingress', () => {
+  const { acme, ask, issued, problem, problems, scene } = cluster();
+  const hideNextOrder = (name) => {
+    const count = acme.orders.length;
+    ask(name);
+    scene.until('the order', () => acme.orders.length > count);
+    acme.outage = { type: 'not-found', detail: 'No order for ID 1' };
+  };
+  hideNextOrder('shop');
+  scene.pass(20_000);
+  assert.equal(problems(), []);
+  acme.outage = null;
+  issued();
+  assert.is(acme.orders.length, 1);
+
+  hideNextOrder('blog');
+  assert.not.match(problem(/has lost the order: No order for ID 1/).message, 'Correct the Ingress');
+  acme.outage = null;
+  issued('blog');
+});
+
 test("a user's own certificate is a problem only when it is about to expire", () => {
   const { scene, call, status, problems } = cluster(null);
   const dayMs = 86_400_000,

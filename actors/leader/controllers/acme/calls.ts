@@ -45,14 +45,22 @@ export function createCalls(services: PeerServices): Calls {
 
   function begin(key: string): Conversation {
     const pauses = new Map<string, number>();
+    const notFoundCounts = new Map<AcmeCall['type'], number>();
     let resumeAtMs = 0;
+    /** What stays lost for a minute is not a replica's lag. */
+    function refusedIfLost({ type }: AcmeCall, reply: AcmeReply): AcmeReply {
+      if (reply.type !== 'not-found') return reply;
+      const count = (notFoundCounts.get(type) ?? 0) + 1;
+      notFoundCounts.set(type, count);
+      return count > acmeLimits.notFoundRetriesMax ? { type: 'refused', of: 'record', detail: reply.detail } : reply;
+    }
     const conversation = {
       reply: null as AcmeReply | null,
       waitMs: () => Math.max(0, resumeAtMs - services.nowMs()),
       call(call: AcmeCall, replied: () => void) {
         resumeAtMs = Infinity;
         const done = (reply: AcmeReply): void => {
-          conversation.reply = reply;
+          conversation.reply = refusedIfLost(call, reply);
           resumeAtMs = 0;
           replied();
         };

@@ -39,7 +39,7 @@ const shareChallenge = (some: readonly string[], others: readonly string[]): boo
 
 export function decideByDns(state: State, situation: Situation, zone: ZoneSettings, reply: AcmeReply | null): Decision {
   const { order } = situation;
-  if (reply?.type === 'unavailable' || reply?.type === 'refused') return decide(situation, reply);
+  if (reply !== null && ['unavailable', 'not-found', 'refused'].includes(reply.type)) return decide(situation, reply);
   return order === null
     ? beforeOrder(state, situation, zone, reply)
     : duringOrder(state, situation, order, zone, reply);

@@ -39,7 +39,7 @@ export type Decision =
   | {
       readonly do: 'wait';
       readonly obstacle?: string;
-      readonly passing?: 'outage' | 'proxy' | 'validating' | 'processing';
+      readonly passing?: 'outage' | 'not-found' | 'proxy' | 'validating' | 'processing';
       readonly atLeastMs?: number | undefined;
     }
   | ({ readonly do: 'open' } & Pick<AcmeOrder, 'names' | 'purpose' | 'foreignAddresses'>)
@@ -59,6 +59,9 @@ export function decide(situation: Situation, reply: AcmeReply | null): Decision 
   if (reply?.type === 'unavailable') {
     const obstacle = `${settings.directory} is unavailable: ${reply.detail}. Check that the members can reach it.`;
     return { do: 'wait', obstacle, passing: 'outage', atLeastMs: reply.retryAfterMs };
+  }
+  if (reply?.type === 'not-found') {
+    return { do: 'wait', obstacle: `The authority can't find the order yet: ${reply.detail}.`, passing: 'not-found' };
   }
   return order === null ? beforeOrder(situation, reply) : duringOrder(situation, order, reply);
 }
@@ -182,7 +185,8 @@ export function pauseAfter(
 ): number {
   const count = (record?.failure?.count ?? 0) + 1,
     shouldHaveWorked = order.purpose === 'renewal' || order.foreignAddresses.length === 0;
-  if (count === 1 && of === 'challenge' && shouldHaveWorked) return acmeLimits.quickRetryMs;
+  const isBadLuck = of === 'record' || (of === 'challenge' && shouldHaveWorked);
+  if (count === 1 && isBadLuck) return acmeLimits.quickRetryMs;
   return Math.max(retryAfterMs, backoffMs(count, acmeLimits.backoffMsMin, acmeLimits.backoffMsMax));
 }
 
@@ -215,6 +219,7 @@ function refusalMessage(
   order: AcmeOrder,
   { of, detail, culprits = [] }: Reply<'refused'>,
 ): string {
+  if (of === 'record') return `The authority has lost the order: ${detail}. Shoal will place a new one.`;
   if (of === 'request') {
     return `The authority refused the order: ${detail}. Correct the Ingress, or the flags of \`shoal ingress enable\`.`;
   }
