@@ -1,75 +1,24 @@
 // What Docker and containerd must do alike with a registry's images, against a scripted registry on loopback.
 
-import { createHash, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { buffer } from 'node:stream/consumers';
-import { gzipSync } from 'node:zlib';
-import { pack } from 'tar-stream';
 import * as assert from 'uvu/assert';
-import { architecture } from '../../runtime/engines/images/archive.ts';
 import { makePod, nothing } from './engine.ts';
 import type { EngineHarness } from './engine.ts';
+import { scriptedRegistry, uniqueLayer } from './scripted-registry.ts';
 
-interface Registry {
-  readonly repository: string;
-  readonly digest: string;
+async function startRegistry(stalls: boolean) {
   /** Downloads of the layer that have begun and that the engine hasn't hung up on. */
-  readonly stalled: ReadonlySet<ServerResponse>;
-  close(): void;
-}
-
-const digestOf = (data: Buffer): string => `sha256:${createHash('sha256').update(data).digest('hex')}`;
-
-async function startRegistry(stalls: boolean): Promise<Registry> {
-  const blobs = new Map<string, { readonly mediaType: string; readonly data: Buffer }>();
-  function add(type: string, data: Buffer): object {
-    const mediaType = `application/vnd.oci.image.${type}`;
-    blobs.set(digestOf(data), { mediaType, data });
-    return { mediaType, digest: digestOf(data), size: data.length };
-  }
-  const json = (value: object): Buffer => Buffer.from(JSON.stringify(value)),
-    archive = pack();
-  archive.entry({ name: 'unique' }, randomUUID());
-  archive.finalize();
-  const files = await buffer(archive),
-    layer = gzipSync(files);
-  const config = {
-    architecture: architecture(),
-    os: 'linux',
-    config: {},
-    rootfs: { type: 'layers', diff_ids: [digestOf(files)] },
-  };
-  const manifest = json({
-    schemaVersion: 2,
-    config: add('config.v1+json', json(config)),
-    layers: [add('layer.v1.tar+gzip', layer)],
-  });
-  add('manifest.v1+json', manifest);
-
   const stalled = new Set<ServerResponse>();
-  const server = createServer(({ url = '' }, response) => {
-    const digest = url.includes('/manifests/') ? digestOf(manifest) : (url.split('/').at(-1) ?? ''),
-      blob = blobs.get(digest);
-    if (blob === undefined) return void response.end('{}');
-    response.writeHead(200, {
-      'Content-Type': blob.mediaType,
-      'Content-Length': blob.data.length,
-      'Docker-Content-Digest': digest,
-    });
-    if (!stalls || blob.data !== layer) return void response.end(blob.data);
+  function intercept({ url }, response) {
+    const [layer] = registry.layers;
+    if (!stalls || !url.endsWith(layer.digest)) return false;
     stalled.add(response);
-    response.on('close', () => stalled.delete(response)).write(layer.subarray(0, 10));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return {
-    repository: `127.0.0.1:${(server.address() as AddressInfo).port}/team/app`,
-    digest: digestOf(manifest),
-    stalled,
-    close: () => server.close().closeAllConnections(),
-  };
+    response.on('close', () => stalled.delete(response)).writeHead(200, { 'Content-Length': layer.size });
+    response.write(Buffer.alloc(10));
+    return true;
+  }
+  const registry = await scriptedRegistry([await uniqueLayer()], { intercept });
+  return { ...registry, stalled };
 }
 
 export function pullContract(it: (what: string, body: (harness: EngineHarness) => Promise<void>) => void): void {

@@ -15,6 +15,12 @@ export function hasNftablesBackend(dockerd: string): boolean {
   return spawnSync(dockerd, ['--help'], { encoding: 'utf8' }).stdout?.includes('--firewall-backend') === true;
 }
 
+/** Docker 28 was the first to say which images in that store are complete. */
+export function hasContainerdStore(dockerd: string = 'dockerd'): boolean {
+  const { stdout } = spawnSync(dockerd, ['--version'], { encoding: 'utf8' });
+  return Number(/\d+/.exec(stdout ?? '')?.[0]) >= 28;
+}
+
 /** Prepares the host for its Docker, and returns the settings for daemon.json. */
 export async function prepareDocker(host: Namespace, { imageStore, firewall }: DockerSetup): Promise<object> {
   const features = { 'containerd-snapshotter': imageStore === 'containerd' };

@@ -49,6 +49,8 @@ export interface HostsOptions {
   readonly isPublic?: boolean;
   /** Default: true. */
   readonly docker?: boolean;
+  /** Docker's image store. Default: SHOAL_TEST_IMAGE_STORE, or else `classic`. */
+  readonly imageStore?: string;
   /** Keeps the hosts' files on tmpfs. On a shared disk, one engine's syncs can stall the logs of all peers at once. */
   readonly inMemory?: boolean;
   /** Gives each host's programs its name as their host name, instead of this machine's. */
@@ -76,6 +78,7 @@ export function needingHosts(test: Register & { skip(name: string): void }, dock
 
 export async function startHosts({
   lans,
+  imageStore,
   isPublic = false,
   docker = true,
   inMemory = false,
@@ -120,7 +123,7 @@ export async function startHosts({
       const engine = new Dockerode({ socketPath: join(host.dir, 'docker.sock') });
       all.push({ ...host, docker: engine, heal, cut: () => configure(hub, `link set ${host.name} nomaster`) });
     }
-    if (docker) await Promise.all(all.map((host) => startEngine(host, `${basename(root)}-${host.name}`)));
+    if (docker) await Promise.all(all.map((host) => startEngine(host, `${basename(root)}-${host.name}`, imageStore)));
     return { all, router, close: ending.close };
   } catch (error) {
     await ending.close();
@@ -172,9 +175,9 @@ function enter(netns: string, { name, ip, dir }: Pick<Namespace, 'name' | 'ip' |
   };
 }
 
-async function startEngine(host: Host, id: string): Promise<void> {
+async function startEngine(host: Host, id: string, imageStore = process.env['SHOAL_TEST_IMAGE_STORE']): Promise<void> {
   const { dir, docker, spawn: start } = host;
-  const setup = { imageStore: process.env['SHOAL_TEST_IMAGE_STORE'], firewall: process.env['SHOAL_TEST_FIREWALL'] };
+  const setup = { imageStore, firewall: process.env['SHOAL_TEST_FIREWALL'] };
   const config = join(dir, 'daemon.json'),
     log = join(dir, 'docker.log');
   writeFileSync(

@@ -11,15 +11,19 @@ import { isMissingProgram } from '../../host/missing-program.ts';
 import { pullWithCredentials } from '../shared/host-credentials.ts';
 import { architecture, builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
+import { fetchMissingLayers } from '../images/missing-layers.ts';
 import type { EngineImages } from '../images/pod-images.ts';
 import { criNamespace, settles } from './client.ts';
 import type { CriClient } from './client.ts';
+import { containerdContentStore } from './content-store.ts';
 import type { Image } from './messages.ts';
 import type { ImageDescription } from '../images/inspected-image.ts';
 import { at } from '../../../cluster/objects/fields.ts';
 
 export function containerdImages(cri: CriClient): EngineImages {
+  const content = containerdContentStore(ctrFlags(cri.socket), (...args) => importFailure(cri, ...args));
   return {
+    isComplete: content.isComplete,
     async pull(name, credentials, signal, accepted, answered) {
       const builtin = builtinImages.find((image) => image.name === name);
       if (builtin !== undefined) return loadBuiltin(cri, builtin);
@@ -31,6 +35,8 @@ export function containerdImages(cri: CriClient): EngineImages {
           const request = { image: { name }, credential: credential ?? undefined };
           const { id } = await cri.call('PullImage', request, limits.imagePullTimeoutMs, signal).finally(answered);
           accepted?.(credential);
+          const inTime = signal ?? AbortSignal.timeout(limits.imagePullTimeoutMs);
+          await fetchMissingLayers(content, { image: name, id, credential }, inTime);
           return id;
         },
         signal,
@@ -133,13 +139,18 @@ async function importImage(
   signal: AbortSignal,
   isPresent: () => Promise<boolean>,
 ): Promise<void> {
-  const { child, failure } = runCtr(cri.socket, ['import', '-'], signal);
-  child.stdout.resume();
-  archive.on('error', () => child.kill()).pipe(child.stdin.on('error', () => undefined));
-  const reason = await failure.finally(() => archive.destroy());
+  const reason = await importFailure(cri, archive, signal);
   // An import can fail because another peer on this host has just done the same.
   if (await (reason === null ? settles(isPresent) : isPresent())) return;
   throw archive.errored ?? new Error(`can't import ${name} into containerd: ${reason ?? 'CRI does not list it'}`);
+}
+
+/** Imports the archive. Returns why that failed, or null. */
+function importFailure(cri: CriClient, archive: Readable, signal: AbortSignal): Promise<string | null> {
+  const { child, failure } = runCtr(cri.socket, ['import', '-'], signal);
+  child.stdout.resume();
+  archive.on('error', () => child.kill()).pipe(child.stdin.on('error', () => undefined));
+  return failure.finally(() => archive.destroy());
 }
 
 /** Without the flag, which 1.6 lacks, the `ctr` of containerd 2 may exit before it has written the archive's end. */

@@ -7,6 +7,9 @@ import { messageOf, statusOf } from '../shared/errors.ts';
 const preferredMinor = 44;
 /** Only since API 1.46 does `/info` say which containerd holds the images. */
 const infoMinor = 46;
+/** Only since API 1.48 does an image's description say which of its manifests are complete. */
+const manifestsMinor = 48;
+export const manifestsQuery = '?manifests=1';
 
 interface Request {
   readonly path: string;
@@ -35,7 +38,7 @@ export function withApiVersion(docker: Dockerode): Dockerode {
       done(error, result);
     };
     supported ??= negotiate();
-    const wanted = request.path === '/info' ? infoMinor : preferredMinor;
+    const wanted = wantedMinor(request);
     supported
       .then((versions) => dial({ ...request, path: `/v1.${chooseMinor(versions, wanted)}${request.path}` }, finish))
       .catch((error: unknown) => {
@@ -44,6 +47,11 @@ export function withApiVersion(docker: Dockerode): Dockerode {
       });
   };
   return docker;
+}
+
+function wantedMinor({ path }: Request): number {
+  if (path === '/info') return infoMinor;
+  return path.includes(manifestsQuery) ? manifestsMinor : preferredMinor;
 }
 
 function chooseMinor({ ApiVersion, MinAPIVersion }: Versions, wanted: number): number {

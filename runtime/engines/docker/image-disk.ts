@@ -12,6 +12,7 @@ import type { EngineDisk } from '../images/durable-images.ts';
 import { label } from '../shared/labels.ts';
 import { imageStoreOf, usesContainerdStore } from '../shared/runtime-storage.ts';
 import type { DockerInfo } from '../shared/runtime-storage.ts';
+import { isComplete } from './content-store.ts';
 import { scratchLabel } from './engine-files.ts';
 import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { reportsDamage } from './images.ts';
@@ -57,6 +58,8 @@ export function dockerImageDisk(
       }
     },
     async *export({ id, tags }, signal) {
+      // Docker would leave out all layers, and report no error.
+      if (!(await isComplete(docker, id))) throw new Error(`Docker lacks the downloads of image ${id}`);
       const names = new URLSearchParams(
         (tags.length > 0 ? tags : [id]).map((name): [string, string] => ['names', name]),
       );

@@ -4,12 +4,15 @@ import { createInterface } from 'node:readline';
 import { addAbortSignal, Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type Dockerode from 'dockerode';
+import { limits } from '../../../cluster/limits.ts';
 import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
 import { builtinImages, imageArchive } from '../images/archive.ts';
 import type { BuiltinImage } from '../images/archive.ts';
 import { DamagedImage } from '../images/damaged-image.ts';
+import { fetchMissingLayers } from '../images/missing-layers.ts';
 import { messageOf, statusOf } from '../shared/errors.ts';
 import { pullWithCredentials, serverAddress } from '../shared/host-credentials.ts';
+import { dockerContentStore, isComplete } from './content-store.ts';
 import { exportWithRoom, urgentFloor } from './export-room.ts';
 import { ignoring } from './idempotent.ts';
 import type { EngineImages } from '../images/pod-images.ts';
@@ -23,17 +26,10 @@ export function dockerImages(docker: Dockerode): EngineImages {
       return found && { id: found.Id, repoDigests: found.RepoDigests ?? [], sizeBytes: found.Size };
     },
     async load(name, archive, abortSignal) {
-      // Its error is reported below, also if it comes before the client listens.
-      archive.on('error', () => undefined);
-      try {
-        await followProgress((await docker.loadImage(archive, { abortSignal })) as Readable);
-      } catch (error) {
-        throw archive.errored ?? error;
-      } finally {
-        archive.destroy();
-      }
+      await loadArchive(docker, archive, abortSignal);
       return arrivedImageId(docker, name);
     },
+    isComplete: (id) => isComplete(docker, id),
     async *save(id, signal) {
       const open = async (): Promise<Readable> => addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
       yield* exportWithRoom(docker, id, urgentFloor, open);
@@ -78,13 +74,29 @@ export async function pull(
 ): Promise<string> {
   const builtin = builtinImages.find(({ name }) => name === image);
   if (builtin !== undefined) return load(docker, builtin);
-  await pullWithCredentials(
+  const credential = await pullWithCredentials(
     image,
     ofPod,
-    (credential) => pullAs(docker, image, credential, signal, answered).then(() => accepted?.(credential)),
+    (each) => pullAs(docker, image, each, signal, answered).then(() => each),
     signal,
   );
-  return arrivedImageId(docker, image);
+  accepted?.(credential);
+  const id = await arrivedImageId(docker, image);
+  const store = dockerContentStore(docker, (...args) => loadArchive(docker, ...args));
+  await fetchMissingLayers(store, { image, id, credential }, signal ?? AbortSignal.timeout(limits.imagePullTimeoutMs));
+  return id;
+}
+
+async function loadArchive(docker: Dockerode, archive: Readable, abortSignal: AbortSignal): Promise<void> {
+  // Its error is reported below, also if it comes before the client listens.
+  archive.on('error', () => undefined);
+  try {
+    await followProgress((await docker.loadImage(archive, { abortSignal })) as Readable);
+  } catch (error) {
+    throw archive.errored ?? error;
+  } finally {
+    archive.destroy();
+  }
 }
 
 /** Asked once, because the engine runs several programs to state its version. */
@@ -124,14 +136,20 @@ async function pullAs(
   );
 }
 
+interface ProgressLine {
+  readonly error?: string;
+  /** `code` is an HTTP status. Docker sets it since 29.10. */
+  readonly errorDetail?: { readonly message?: string; readonly code?: number };
+}
+
 /** The engine answers 200 as soon as it starts, and reports a later failure as a line of the body. */
 async function followProgress(progress: Readable): Promise<void> {
   try {
     for await (const line of createInterface({ input: progress, crlfDelay: Infinity }).on('error', () => undefined)) {
       if (!line.startsWith('{')) continue;
-      const { error, errorDetail } = JSON.parse(line) as { error?: string; errorDetail?: { message?: string } };
+      const { error, errorDetail } = JSON.parse(line) as ProgressLine;
       const message = errorDetail?.message || error;
-      if (message) throw Object.assign(new Error(message), { statusCode: 500 });
+      if (message) throw Object.assign(new Error(message), { statusCode: errorDetail?.code || 500, isStreamed: true });
     }
   } finally {
     progress.destroy();

@@ -35,6 +35,8 @@ export interface EngineImages extends ImageStore {
   /** Loads an archive that holds the image `name`, and returns its id. */
   load(name: string, archive: Readable, signal: AbortSignal): Promise<string>;
   save: Lender['save'];
+  /** Whether `save` would yield the whole image. One that lacks a download still runs. */
+  isComplete(id: string): Promise<boolean>;
 }
 
 /** What an engine needs from the rest of the cluster. */

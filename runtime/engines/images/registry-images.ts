@@ -109,7 +109,7 @@ export function registryImages({
       pulls.add({ name: key, id, grants, ref, pulledAtMs: Date.now() });
       return { value: id };
     } catch (error) {
-      const kind = signal.aborted ? 'other' : silence.signal.aborted ? 'outage' : pullFailureKind(messageOf(error));
+      const kind = signal.aborted ? 'other' : silence.signal.aborted ? 'outage' : pullFailureKind(error);
       if (kind === 'other') throw error;
       const tried = await allGrants(request, name);
       if (kind === 'refusal') {
@@ -186,7 +186,12 @@ export function registryImages({
     return found && image && { ...found, sizeBytes: image.sizeBytes ?? 0 };
   }
 
-  cluster.lend({ offer, save: engine.save });
+  async function offerToOthers(name: string, credentials: readonly string[]): Promise<Offer | null> {
+    const found = await offer(name, credentials);
+    return found !== null && (await engine.isComplete(found.id)) ? found : null;
+  }
+
+  cluster.lend({ offer: offerToOthers, save: engine.save });
   return {
     permitted,
     pull(request, name, signal) {

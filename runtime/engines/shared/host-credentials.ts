@@ -18,7 +18,7 @@ export interface HostCredentials {
   readonly problems: readonly string[];
 }
 
-/** Tries the pod's credentials, then the host's, then none. If all fail, the error's cause is the first failure. */
+/** Tries the pod's credentials, then the host's, then none. If all fail, the error lists the failures, and its cause is the first. */
 export async function pullWithCredentials<Result>(
   image: string,
   ofPod: readonly RegistryCredential[],
@@ -39,11 +39,11 @@ export async function pullWithCredentials<Result>(
     } catch (error) {
       errors.push(error);
       // A silent registry would cost each of the others the same wait.
-      if (isSilence(messageOf(error))) break;
+      if (isSilence(error)) break;
     }
   }
   const [cause] = errors;
-  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), {
+  throw Object.assign(new AggregateError(errors, [...new Set(errors.map(messageOf))].join('; '), { cause }), {
     statusCode: statusOf(cause),
   });
 }

@@ -30,31 +30,50 @@ export interface Fetched {
 }
 
 /** Resolves with any status. A URL's path and login may be secrets, so errors never repeat them. */
-export async function fetchUrl(address: string, options: FetchOptions = {}): Promise<Fetched> {
-  const { timeoutMs = 10_000, bodyBytesMax = 1024 * 1024, redirectsMax = 10, env = process.env, ca } = options;
-  const deadline = AbortSignal.timeout(timeoutMs),
-    signal = AbortSignal.any([deadline, options.signal ?? deadline]);
+export function fetchUrl(address: string, options: FetchOptions = {}): Promise<Fetched> {
+  return withDeadline(options, async (signal) => {
+    const response = await finalResponse(address, options, signal);
+    const { statusCode: status = 0, headers } = response;
+    return { status, headers, body: await readBody(response, options.bodyBytesMax ?? 1024 * 1024) };
+  });
+}
+
+/** Like `fetchUrl`, but the caller reads or destroys the body, and `timeoutMs` ends with the headers. */
+export function openUrl(address: string, options: Omit<FetchOptions, 'bodyBytesMax'>): Promise<IncomingMessage> {
+  return withDeadline(options, (signal) => finalResponse(address, options, signal));
+}
+
+async function withDeadline<T>(options: FetchOptions, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(), options.timeoutMs ?? 10_000).unref();
+  try {
+    return await work(AbortSignal.any([deadline.signal, options.signal ?? deadline.signal]));
+  } catch (error) {
+    const { message, code } = error as NodeJS.ErrnoException;
+    // Where a name has several addresses, the error has a code and no message.
+    throw Object.assign(new Error(deadline.signal.aborted ? 'no answer in time' : message || code), { code });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function finalResponse(address: string, options: FetchOptions, signal: AbortSignal): Promise<IncomingMessage> {
+  const { redirectsMax = 10, env = process.env, ca } = options;
   let call: Call = {
     url: httpUrl(address),
     method: options.method ?? 'GET',
     headers: options.headers ?? {},
     body: options.body,
   };
-  try {
-    for (let redirects = 0; ; redirects++) {
-      const response = await send(call, { signal, env, ca });
-      const { statusCode: status = 0, headers } = response;
-      if (redirectsMax === 0 || headers.location === undefined || ![301, 302, 303, 307, 308].includes(status)) {
-        return { status, headers, body: await readBody(response, bodyBytesMax) };
-      }
-      response.destroy();
-      if (redirects === redirectsMax) throw new Error(`stopped after ${redirectsMax} redirects`);
-      call = redirected(call, status, headers.location);
+  for (let redirects = 0; ; redirects++) {
+    const response = await send(call, { signal, env, ca });
+    const { statusCode: status = 0, headers } = response;
+    if (redirectsMax === 0 || headers.location === undefined || ![301, 302, 303, 307, 308].includes(status)) {
+      return response;
     }
-  } catch (error) {
-    const { message, code } = error as NodeJS.ErrnoException;
-    // Where a name has several addresses, the error has a code and no message.
-    throw Object.assign(new Error(deadline.aborted ? 'no answer in time' : message || code), { code });
+    response.destroy();
+    if (redirects === redirectsMax) throw new Error(`stopped after ${redirectsMax} redirects`);
+    call = redirected(call, status, headers.location);
   }
 }
 

@@ -92,28 +92,46 @@ const down = 'Get "https://r.test/v2/": dial tcp 192.0.2.1:443: connect: connect
 const denied = 'Head "https://r.test/v2/app/manifests/1": unauthorized: authentication required';
 
 test('only a registry that gives no answer, or a server error, is down', () => {
+  const attempts = (...errors) => new AggregateError(errors, errors.join('; '));
+  const answer = (statusCode, message) => Object.assign(new Error(message), { statusCode });
+  const streamed = (statusCode, message) => Object.assign(answer(statusCode, message), { isStreamed: true });
   const kinds = {
     outage: [
       down,
       'received unexpected HTTP status: 503 Service Unavailable',
       'unexpected status code [manifests 1]: 502 Bad Gateway',
+      answer(503, 'error from registry: back soon'),
+      streamed(500, 'error from registry: back soon'),
+      attempts(streamed(500, 'error from registry: back soon'), denied),
     ],
     refusal: [
       denied,
-      `${denied}; ${down}`,
+      attempts(denied, down),
+      answer(403, 'error from registry: no entry'),
+      streamed(401, 'error from registry: who are you'),
+      streamed(500, 'error from registry: requested access to the resource is denied'),
       'r.test/app:1: not found',
       'unexpected status code [manifests 1]: 403 Forbidden',
     ],
-    limit: [limited, `${limited}; ${denied}`],
+    limit: [
+      limited,
+      attempts(limited, denied),
+      answer(429, 'error from registry: slow down'),
+      streamed(429, 'error from registry: access denied for an hour'),
+      streamed(500, 'error from registry: You have reached your unauthenticated pull rate limit.'),
+    ],
     other: [
-      `${denied}; ${limited}`,
+      attempts(denied, limited),
+      attempts(down, 'x509: certificate has expired'),
+      answer(500, 'error from registry: not this project'),
+      answer(404, 'no matching manifest for linux/arm64 in the manifest list entries'),
       'x509: certificate has expired',
       'no space left on device',
       'cannot unpack timeout:503',
     ],
   };
   for (const [kind, messages] of Object.entries(kinds))
-    for (const message of messages) assert.is(pullFailureKind(message), kind, message);
+    for (const message of messages) assert.is(pullFailureKind(message), kind, String(message));
 });
 
 test('while the registry is down, only credentials that it accepted get the image', async () => {
@@ -121,6 +139,7 @@ test('while the registry is down, only credentials that it accepted get the imag
     image = 'r.test/app:1',
     login = { username: 'me', password: 'right' },
     wrong = { ...login, password: 'wrong' };
+  let isComplete = true;
   let failure = null,
     lender;
   const store = {
@@ -130,6 +149,7 @@ test('while the registry is down, only credentials that it accepted get the imag
       return 'id';
     },
     find: async () => ({ id: 'id', repoDigests: [`r.test/app@${blob.digest}`] }),
+    isComplete: async () => isComplete,
     list: async () => [],
   };
   const cluster = {
@@ -147,8 +167,12 @@ test('while the registry is down, only credentials that it accepted get the imag
   assert.equal(await Promise.all([login, wrong, null].map((each) => offered(image, each))), [true, false, false]);
   assert.ok(await offered(`r.test/app@${blob.digest}`, login));
 
+  // An image that can't be exported still serves its own node.
+  isComplete = false;
+  assert.is(await offered(image, login), false);
   failure = limited;
   assert.match((await pull(image, [login])).warning, 'from node a, because the registry limits pulls');
+  isComplete = true;
   failure = down;
   assert.match((await pull(image, [login])).warning, `Using r.test/app@${blob.digest} from node a`);
   for (const credentials of [[], [wrong]])
