@@ -57,7 +57,7 @@ export const acmeLimits = {
   pollMsMax: minuteMs,
   /** A failed check or call is reported once it has failed this often in a row, which takes half a minute. */
   quietTriesMax: 5,
-  /** A step that the authority answers with "not found" is repeated this often, which takes a minute. */
+  /** A step that the authority answers with "not found" is repeated this often, which takes a minute or more. */
   notFoundRetriesMax: 6,
   /** Timers don't follow the wall clock, so dates are looked at this often. */
   lookMs: 10 * minuteMs,

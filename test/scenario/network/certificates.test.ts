@@ -172,6 +172,7 @@ test('a renewal that fails is a problem before the certificate expires, and an o
 
 test('an order outlasts a passing 404, and one that stays lost is placed again without blaming the Ingress', () => {
   const { acme, ask, issued, problem, problems, scene } = cluster();
+  acme.lifetimeMs = 86_400_000;
   const hideNextOrder = (name) => {
     const count = acme.orders.length;
     ask(name);
@@ -186,6 +187,7 @@ test('an order outlasts a passing 404, and one that stays lost is placed again w
   assert.is(acme.orders.length, 1);
 
   hideNextOrder('blog');
+  scene.pass(60_000);
   assert.not.match(problem(/has lost the order: No order for ID 1/).message, 'Correct the Ingress');
   acme.outage = null;
   issued('blog');

@@ -219,7 +219,7 @@ function refusalMessage(
   order: AcmeOrder,
   { of, detail, culprits = [] }: Reply<'refused'>,
 ): string {
-  if (of === 'record') return `The authority has lost the order: ${detail}. Shoal will place a new one.`;
+  if (of === 'record') return `The authority has lost the order: ${detail}.`;
   if (of === 'request') {
     return `The authority refused the order: ${detail}. Correct the Ingress, or the flags of \`shoal ingress enable\`.`;
   }
