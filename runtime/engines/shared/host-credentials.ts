@@ -18,7 +18,7 @@ export interface HostCredentials {
   readonly problems: readonly string[];
 }
 
-/** Tries the pod's credentials, then the host's, then none. If all fail, the error lists the failures, and its cause is the first. */
+/** Tries the pod's credentials, then the host's, then none. If all fail, the error's `attempts` are the failures. */
 export async function pullWithCredentials<Result>(
   image: string,
   ofPod: readonly RegistryCredential[],
@@ -43,7 +43,8 @@ export async function pullWithCredentials<Result>(
     }
   }
   const [cause] = errors;
-  throw Object.assign(new AggregateError(errors, [...new Set(errors.map(messageOf))].join('; '), { cause }), {
+  throw Object.assign(new Error([...new Set(errors.map(messageOf))].join('; '), { cause }), {
+    attempts: errors,
     statusCode: statusOf(cause),
   });
 }

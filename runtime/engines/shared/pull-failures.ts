@@ -71,9 +71,9 @@ const outage = new RegExp(
   'i',
 );
 
-/** An `AggregateError` has the errors of all credentials that were tried. One answer shows that the registry is up. */
+/** The error's `attempts` are those of all credentials that were tried. One answer shows that the registry is up. */
 export function pullFailureKind(error: unknown): PullFailureKind {
-  const attempts: unknown[] = error instanceof AggregateError ? error.errors : [error];
+  const { attempts = [error] } = error as { attempts?: readonly unknown[] };
   const kinds = attempts.map(attemptKind);
   // When the right credential meets the limit, the attempt without one is still refused.
   const limitAt = kinds.indexOf('limit');

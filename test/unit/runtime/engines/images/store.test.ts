@@ -92,7 +92,7 @@ const down = 'Get "https://r.test/v2/": dial tcp 192.0.2.1:443: connect: connect
 const denied = 'Head "https://r.test/v2/app/manifests/1": unauthorized: authentication required';
 
 test('only a registry that gives no answer, or a server error, is down', () => {
-  const attempts = (...errors) => new AggregateError(errors, errors.join('; '));
+  const attempts = (...errors) => Object.assign(new Error(errors.join('; ')), { attempts: errors });
   const answer = (statusCode, message) => Object.assign(new Error(message), { statusCode });
   const streamed = (statusCode, message) => Object.assign(answer(statusCode, message), { isStreamed: true });
   const kinds = {
