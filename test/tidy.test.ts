@@ -58,6 +58,7 @@ const entries = [
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/, /^runtime\/peer\/stop-volumes-main\.ts$/,
   /^test\/differential\/rehearse\/findings\.ts$/, /^test\/unit\/actors\/leader\/count-work\.ts$/,
+  /^test\/contract\/lending-node\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
   /^sim\/scenario\/runner\/calls\/module-main\.ts$/,
