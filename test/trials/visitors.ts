@@ -1,6 +1,6 @@
-// Tests the responses that visitors get through Traefik while a site is updated, moved, broken and given a password.
-// Needs root, Docker, Docker Compose 2, pebble and traefik. If SHOAL_PREVIOUS names a checkout of an earlier release,
-// that release sets up the ingress and the site.
+// Tests the responses that visitors get through Traefik while a site is updated, moved, broken and given a password,
+// and while a peer restarts. Needs root, Docker, Docker Compose 2, pebble and traefik. If SHOAL_PREVIOUS names a
+// checkout of an earlier release, that release sets up the ingress and the site.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -91,6 +91,22 @@ const steps = {
       await kubectl('rollout', 'status', 'deployment/web', '--timeout', '2m');
     });
     await first.kubectl('uncordon', node);
+    assert.equal(failed, []);
+  },
+  async restarts() {
+    const { failed } = await underLoad('three restarts of the peer', async () => {
+      // The last absence is long enough for the others to give the node up.
+      for (const [signal, awayMs] of [
+        ['SIGTERM', 0],
+        ['SIGKILL', 0],
+        ['SIGTERM', 15_000],
+      ]) {
+        await first.stop(signal);
+        await sleep(awayMs);
+        await first.start();
+        await sleep(10_000);
+      }
+    });
     assert.equal(failed, []);
   },
   async broken() {

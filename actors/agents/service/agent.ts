@@ -15,7 +15,7 @@ export function createServiceAgent(services: PeerServices, paths?: Reachability)
       actor = createServiceActor(services, viewpoint);
     },
     changes(concerns, changes) {
-      if (concerns.nodes.has(services.self.name) && viewpoint.zoneChanged()) actor?.reset();
+      if (concerns.nodes.has(services.self.name) && viewpoint.nodeChanged()) actor?.reset();
       else if (concerns.nodes.size > 0 && changesSilence(changes)) actor?.reset();
       else actor?.changes(concerns);
     },

@@ -9,6 +9,7 @@ import { isIpv4, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { headlessLabel } from '../../../cluster/objects/objects.ts';
 import { allPortsAnnotation, handoverAnnotation, localFallbackAnnotation, sourceRangesOf } from '../../../cluster/objects/network/service-annotations.ts';
 import { grantedClaims, nameOfPort } from '../../../cluster/objects/network/service-claims.ts';
+import type { Claim } from '../../../cluster/objects/network/service-claims.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { isIpv6Range } from '../../../cluster/objects/values/ipv6.ts';
@@ -19,6 +20,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { candidatesOf, choose } from './backends.ts';
 import type { Candidate, Preference } from './backends.ts';
 import { accessTo } from './clients.ts';
+import { unlistedClaims } from './own-address.ts';
 import type { Viewpoint } from './viewpoint.ts';
 
 /** Whatever its value, this label leaves the Service to another proxy. */
@@ -52,9 +54,10 @@ export function routesOf(state: State, key: ObjectKey, from: Viewpoint = noNode)
     made.set(service, known);
   }
   const candidates = withoutStranded(known.candidates, service, from);
-  const build = (): readonly Route[] => ports.map((port, at) => routeOf(service, port, candidates[at] ?? [], from));
+  const unlisted = unlistedClaims(state, service, slices, from.object ?? null);
+  const build = (): readonly Route[] => ports.map((port, at) => routeOf(service, port, candidates[at] ?? [], from, unlisted));
   const dependsOnNode = hasAny(known.hosts, from.down) || trafficDistribution !== undefined || candidates !== known.candidates
-    || internalTrafficPolicy === 'Local' || externalTrafficPolicy === 'Local';
+    || internalTrafficPolicy === 'Local' || externalTrafficPolicy === 'Local' || unlisted.length > 0;
   return dependsOnNode ? build() : known.shared ??= build();
 }
 
@@ -83,7 +86,7 @@ const portLabel = ({ name = '', port }: ServicePort): string => (name === '' ? S
 
 const isReady: Preference = ({ ready }) => ready;
 
-function routeOf(service: Service, port: ServicePort, candidates: readonly Candidate[], from: Viewpoint): Route {
+function routeOf(service: Service, port: ServicePort, candidates: readonly Candidate[], from: Viewpoint, unlisted: readonly Claim[]): Route {
   const { metadata: { name, namespace = '' }, spec } = service;
   const { clusterIP = '', healthCheckNodePort = 0 } = spec;
   const own = candidates.filter(({ backend }) => backend.node === from.node);
@@ -91,7 +94,7 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   // The virtual IP stays on its node whether or not that has an Ingress proxy, so a node without one uses the others'.
   const fallsBack = isIngressService(service) || service.metadata.annotations?.[localFallbackAnnotation] === 'true';
   const external = spec.externalTrafficPolicy === 'Local' && (!fallsBack || own.some(isReady));
-  const addresses = externalAddresses(service, port);
+  const addresses = externalAddresses(service, port, unlisted);
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   const handover = candidates.some(isReady) ? undefined : service.metadata.annotations?.[handoverAnnotation];
   return {
@@ -119,14 +122,15 @@ function preferences({ spec }: Service, from: Viewpoint): readonly Preference[] 
   return all;
 }
 
-function externalAddresses(service: Service, port: ServicePort): readonly ExternalAddress[] {
+function externalAddresses(service: Service, port: ServicePort, unlisted: readonly Claim[]): readonly ExternalAddress[] {
   const { spec, status } = service;
   const ranges = sourceRangesOf(service), ipv6SourceRanges = ranges.filter(isIpv6Range);
   const sourceRanges = ranges.length === 0 ? null : ranges.flatMap((range) => parseSubnet(range) ?? []);
   const granted = new Set(grantedClaims(service).filter((claim) => claim.port === nameOfPort(port)).map(({ ip }) => ip));
   const ingress = (status?.loadBalancer?.ingress ?? []).filter(({ ip = '' }) => granted.has(ip));
+  const own = unlisted.filter((claim) => claim.port === nameOfPort(port));
   return [
-    ...ingress.filter(({ ipMode }) => ipMode !== 'Proxy')
+    ...[...ingress.filter(({ ipMode }) => ipMode !== 'Proxy'), ...own]
       .map(({ ip = '' }) => ({ ip, sourceRanges, ...ipv6SourceRanges.length > 0 ? { ipv6SourceRanges } : {} })),
     ...(spec.externalIPs ?? []).map((ip) => ({ ip, sourceRanges: null, isExternalIP: true })),
   ].filter(({ ip }) => isIpv4(ip));

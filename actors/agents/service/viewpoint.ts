@@ -1,4 +1,4 @@
-// What makes one node's routes differ from another's: its name, its zone, and the nodes that it can't reach.
+// What makes one node's routes differ from another's: its Node object, its zone, and the nodes that it can't reach.
 
 import { objectKey } from '../../../cluster/ids.ts';
 import type { PeerId } from '../../../cluster/ids.ts';
@@ -13,9 +13,12 @@ import { strandedAddresses } from '../../../cluster/state/network/pod-addresses.
 import { get } from '../../../cluster/state/query.ts';
 import type { PeerServices } from '../../core/services.ts';
 import type { Reachability } from '../agent.ts';
+import { ownNode } from '../own-node.ts';
+import { balancerTraits } from './own-address.ts';
 
 export interface Viewpoint {
   readonly node: string;
+  readonly object?: Node | null;
   readonly zone: string | undefined;
   /**
    * Nodes that gossip suspects or considers dead: by name, and by address for endpoints that name no node. A node
@@ -30,8 +33,8 @@ export interface ViewpointTracker {
   current(): Viewpoint;
   /** Returns whether the member's status has changed. */
   updateLiveness(peer: PeerId): boolean;
-  /** Whether this node is in another zone than at the last call of `current`. */
-  zoneChanged(): boolean;
+  /** Whether this node has another zone, address or set of ports than at the last call of `current`. */
+  nodeChanged(): boolean;
 }
 
 export function trackViewpoint(services: PeerServices, paths?: Reachability): ViewpointTracker {
@@ -39,9 +42,10 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
   const downPeers = new Map<PeerId, Liveness>();
   /** Peers that have lost the log, perhaps this one. Their pods work, but their API server refuses requests. */
   const lostPeers = new Set<PeerId>();
-  const ownZone = (): string | undefined =>
-    get<Node>(services.state(), objectKey(resources.nodes, '', name))?.metadata.labels?.[zoneLabel];
+  const ownZone = (): string | undefined => ownNode(services)?.metadata.labels?.[zoneLabel];
+  const ownTraits = (): string => balancerTraits(services.state(), ownNode(services));
   let zone: string | undefined;
+  let traits = '';
 
   function downNodes(): ReadonlyMap<string, Liveness> {
     const down = new Map<string, Liveness>();
@@ -61,8 +65,9 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
   return {
     current() {
       zone = ownZone();
+      traits = ownTraits();
       const stranded = memoize((node: string) => strandedAddresses(services.state(), node, services.self.isWorker));
-      return { node: name, zone, down: downNodes(), stranded };
+      return { node: name, object: ownNode(services), zone, down: downNodes(), stranded };
     },
     updateLiveness(peer) {
       const { status, stranger, beat } = services.liveness(peer);
@@ -74,6 +79,6 @@ export function trackViewpoint(services: PeerServices, paths?: Reachability): Vi
       downPeers.set(peer, status);
       return changed;
     },
-    zoneChanged: () => zone !== ownZone(),
+    nodeChanged: () => zone !== ownZone() || traits !== ownTraits(),
   };
 }

@@ -4,10 +4,12 @@ import { conditionOf } from '../conditions.ts';
 import { contains, formatSubnet } from '../values/ipv4.ts';
 import type { Subnet } from '../values/ipv4.ts';
 import type { NetworkAccess } from './network-access.ts';
+import { owningPeer } from './node-network.ts';
 import { portName } from './node-ports.ts';
 import { isEnded } from '../kinds/pod-state.ts';
 import { servedPorts } from '../kinds/served-ports.ts';
-import type { Pod, Service, ServicePort } from '../types.ts';
+import { isWitnessNode } from '../records/nodes/witness.ts';
+import type { Node, Pod, Service, ServicePort } from '../types.ts';
 
 export interface Claim {
   /** Empty for the addresses of all nodes. */
@@ -20,6 +22,10 @@ export interface Claim {
 export const loadBalancerCondition = 'shoal.dev/LoadBalancerReady';
 
 export const excludeFromBalancersLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
+/** Whether load balancers may be served on the node's address, whatever its health. */
+export const mayServeBalancers = (node: Node): boolean =>
+  owningPeer(node) !== null && !isWitnessNode(node) && node.metadata.labels?.[excludeFromBalancersLabel] === undefined;
 
 export const nameOfPort = ({ port, protocol }: ServicePort): string => portName(port, protocol);
 

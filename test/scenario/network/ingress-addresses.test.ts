@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { ingressCluster } from './ingress.ts';
 import { accepted } from '../world.ts';
 
@@ -9,8 +11,8 @@ const virtualIP = '10.0.199.1',
   loadBalancerRange = '10.0.200.1-10.0.200.4',
   nodes = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 
-function cluster() {
-  const { scene, call, enable } = ingressCluster();
+function cluster(peers) {
+  const { scene, call, enable } = ingressCluster(peers);
   const routeOn = (number) =>
     scene.world
       .machine(number)
@@ -83,6 +85,44 @@ test("a node without a proxy sends clients to the others'", () => {
   enable();
   scene.pass(2_000);
   assert.equal([routeOn(1).local, routeOn(1).backends.length, routeOn(2).local.external], [undefined, 2, true]);
+});
+
+for (const [peers, awayMs] of [
+  [1, 0],
+  [3, 0],
+  [3, 15_000],
+]) {
+  test(`one of ${peers} nodes keeps its ports open when its peer returns after ${awayMs} ms`, () => {
+    const { scene, enable, routeOn } = cluster(peers);
+    enable();
+    scene.world.crash(1);
+    scene.pass(awayMs);
+    // A busy engine takes a while to list its containers, and the node is NotReady until then.
+    scene.strike({ kind: 'hung-engine', peer: 1, forMs: 5_000 });
+    scene.world.start(1);
+    scene.until('the first routes', () => routeOn(1) !== undefined, 30_000);
+    let wasNotReady = false;
+    for (let step = 0; step < 2_000; step++) {
+      assert.ok(routeOn(1).externalAddresses?.some(({ ip }) => ip === nodes[0]));
+      wasNotReady ||= !isReadyNode(get(scene.world.checker.history.state, 'core/nodes//peer-1'));
+      scene.pass(10);
+    }
+    assert.ok(wasNotReady);
+  });
+}
+
+test('a node that is excluded from load balancers closes their ports, and opens them again', () => {
+  const { scene, call, enable, served } = cluster();
+  enable();
+  for (const [value, expected] of [
+    ['', nodes.slice(1)],
+    [null, nodes],
+  ]) {
+    const labels = { 'node.kubernetes.io/exclude-from-external-load-balancers': value };
+    accepted(call('PATCH', '/api/v1/nodes/peer-1', { metadata: { labels } }), 200);
+    scene.pass(3_000);
+    assert.equal(served(), expected);
+  }
 });
 
 test.run();

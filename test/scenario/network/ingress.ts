@@ -1,11 +1,11 @@
-// Three simulated nodes with the objects of `shoal ingress enable`.
+// Simulated nodes with the objects of `shoal ingress enable`.
 
 import * as assert from 'uvu/assert';
 import { ingressManifest } from '../../../runtime/admin/ingress/manifest.ts';
 import { calmPlan, createScene } from '../world.ts';
 
-export function ingressCluster() {
-  const scene = createScene(calmPlan(1, 3));
+export function ingressCluster(peers = 3) {
+  const scene = createScene(calmPlan(1, peers));
   scene.form();
   const call = (...request) => scene.call(scene.leader().number, ...request);
 

@@ -3,11 +3,10 @@
 import { objectKey } from '../../../../cluster/ids.ts';
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import type { NetworkAccess } from '../../../../cluster/objects/network/network-access.ts';
-import { internalAddress, owningPeer } from '../../../../cluster/objects/network/node-network.ts';
+import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
 import { portsOfNode, reservedPorts } from '../../../../cluster/objects/network/node-ports.ts';
-import { excludeFromBalancersLabel } from '../../../../cluster/objects/network/service-claims.ts';
+import { mayServeBalancers } from '../../../../cluster/objects/network/service-claims.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
 import type { Node } from '../../../../cluster/objects/types.ts';
 import { createGrouping } from '../../../../cluster/state/grouping.ts';
 import { get } from '../../../../cluster/state/query.ts';
@@ -15,11 +14,7 @@ import type { State } from '../../../../cluster/state/state.ts';
 
 export type Nodes = IteratorObject<Node, void, void>;
 
-export const isEligible = (node: Node): boolean =>
-  owningPeer(node) !== null &&
-  !isWitnessNode(node) &&
-  node.metadata.labels?.[excludeFromBalancersLabel] === undefined &&
-  isReadyNode(node);
+export const isEligible = (node: Node): boolean => mayServeBalancers(node) && isReadyNode(node);
 
 /** By name, as are the others. */
 export const allNodes = (state: State): Nodes => state.objects.tree(resources.nodes).around('') as Nodes;

@@ -19,6 +19,7 @@ import {
   hostPortClaims,
   internalAddressError,
   loadBalancerCondition as conditionType,
+  mayServeBalancers,
   nameOfPort,
 } from '../../../../cluster/objects/network/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
@@ -99,6 +100,7 @@ function matters(state: State, change: Change): boolean {
   const traitsOf = (node: Node): unknown => [
     internalAddress(node),
     isEligible(node),
+    mayServeBalancers(node),
     [...portsOfNode(node, access), ...reservedPorts(node, access)],
   ];
   return !sameContent(traitsOf(object as Node), traitsOf(previous as Node));
@@ -268,7 +270,7 @@ function assign(state: State, service: Service, holders: PortHolders): Assignmen
   if (taken !== null) return pending('PortInUse', `${taken}; choose another port or use the node port`);
   if (!onNodes) return { addresses: [loadBalancerIP], ...ensured };
 
-  if (loadBalancerIP === '' && eligibleNodes(state).next().done === true)
+  if (loadBalancerIP === '' && servingNodes(state, service).next().done === true)
     return pending('NoNodes', 'every node is either not ready or excluded from load balancers');
   const slices = slicesOfService(state, service);
   const conflictOf = (node: Node): string | null => conflictOn(node, service, slices, access);
@@ -327,13 +329,23 @@ function conflictOn(
   return port === undefined ? null : `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}`;
 }
 
-/** The eligible nodes. For local traffic, a list of those with a ready endpoint comes first. */
-function candidatesFor(state: State, { spec }: Service, slices: readonly EndpointSlice[]): Nodes[] {
-  if (spec.externalTrafficPolicy !== 'Local') return [eligibleNodes(state)];
+/**
+ * The eligible nodes. If there is none, as while the only peer restarts, those that the Service has now: closing its
+ * ports would leave visitors nowhere to go.
+ */
+function servingNodes(state: State, service: Service): Nodes {
+  if (eligibleNodes(state).next().done !== true) return eligibleNodes(state);
+  const listed = ingressOf(service).flatMap((ip) => nodesAt(state, ip));
+  return listed.filter(mayServeBalancers).values();
+}
+
+/** For local traffic, a list of the eligible nodes with a ready endpoint comes first. */
+function candidatesFor(state: State, service: Service, slices: readonly EndpointSlice[]): Nodes[] {
+  if (service.spec.externalTrafficPolicy !== 'Local') return [servingNodes(state, service)];
   const ready = slices
     .flatMap((slice) => slice.endpoints ?? [])
     .filter(({ conditions }) => conditions?.ready !== false);
-  return [eligibleAmong(state, new Set(ready.map(({ nodeName = '' }) => nodeName))), eligibleNodes(state)];
+  return [eligibleAmong(state, new Set(ready.map(({ nodeName = '' }) => nodeName))), servingNodes(state, service)];
 }
 
 /** Those of the first list that has any. */

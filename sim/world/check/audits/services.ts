@@ -93,6 +93,10 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
   const internal = spec.internalTrafficPolicy === 'Local',
     isIngress = metadata.namespace === 'shoal-ingress' && metadata.name === 'traefik';
   const balanced = spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : [];
+  const nodeAddress = view
+    .get<Node>(resources.nodes, '', node.name)
+    ?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+  const mayBeUnlisted = mayServeUnlisted(view, node, service) && !balanced.some(({ ip }) => ip === nodeAddress);
   const ranges = spec.loadBalancerSourceRanges?.map((cidr) => addressOf(cidr.split('/')[0] ?? ''));
   for (const port of spec.ports ?? []) {
     const subject = `the route of ${node.name} to ${metadata.name}:${port.port}`;
@@ -132,7 +136,9 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
         spec.healthCheckNodePort && [spec.healthCheckNodePort, own.filter(isReadyTarget).length],
       ],
       'external addresses': [
-        (route.externalAddresses ?? []).map(({ ip, sourceRanges }) => [ip, sourceRanges?.map(({ base }) => base)]),
+        (route.externalAddresses ?? [])
+          .filter(({ ip, isExternalIP }) => !mayBeUnlisted || ip !== nodeAddress || isExternalIP)
+          .map(({ ip, sourceRanges }) => [ip, sourceRanges?.map(({ base }) => base)]),
         [...balanced.map(({ ip }) => [ip, ranges]), ...(spec.externalIPs ?? []).map((ip) => [ip, null])],
       ],
     });
@@ -140,6 +146,19 @@ function wrongRoutes(view: View, node: SimNode, service: Service, down: readonly
   }
   return null;
 }
+
+/** A node keeps a load balancer on the nodes' addresses open, also while the status leaves it out. */
+function mayServeUnlisted(view: View, { name }: SimNode, service: Service): boolean {
+  const node = view.get<Node>(resources.nodes, '', name);
+  if (node === null || !isOpenToBalancers(node) || service.spec.loadBalancerIP !== undefined) return false;
+  const addresses = view.list<Node>(resources.nodes).flatMap(({ status }) => status?.addresses ?? []);
+  return addresses.some(({ address }) => ingressOf(service).includes(address));
+}
+
+const isOpenToBalancers = (node: Node): boolean =>
+  !isWitness(node) &&
+  node.metadata.annotations?.['shoal.dev/peer-id'] !== undefined &&
+  node.metadata.labels?.['node.kubernetes.io/exclude-from-external-load-balancers'] === undefined;
 
 export const ingressOf = ({ status }: Service): readonly string[] =>
   sorted((status?.loadBalancer?.ingress ?? []).map(({ ip = '' }) => ip));
@@ -162,6 +181,15 @@ export function usesRange(view: View, { spec }: Service): boolean {
     spec.loadBalancerClass === undefined &&
     spec.loadBalancerIP?.startsWith('10.0.') !== false
   );
+}
+
+/** While no node is ready, a Service keeps the addresses that it has. */
+function openNodes(view: View, service: Service): readonly Node[] {
+  const allowed = view.list<Node>(resources.nodes).filter(isOpenToBalancers);
+  const ready = allowed.filter(isReady);
+  const isListed = ({ status }: Node): boolean =>
+    status?.addresses?.some(({ address }) => ingressOf(service).includes(address)) === true;
+  return ready.length > 0 ? ready : allowed.filter(isListed);
 }
 
 function wrongBalancer(view: View, service: Service): string | null {
@@ -199,18 +227,11 @@ function wrongBalancer(view: View, service: Service): string | null {
       portsOf(other).some((port) => portsOf(service).includes(port)),
   );
   if (isContested && ingressOf(service).length === 0) return null;
-  const open = view
-    .list<Node>(resources.nodes)
-    .filter(
-      (node) =>
-        isReady(node) &&
-        !isWitness(node) &&
-        node.metadata.annotations?.['shoal.dev/peer-id'] !== undefined &&
-        node.metadata.labels?.['node.kubernetes.io/exclude-from-external-load-balancers'] === undefined,
-    );
+  const open = openNodes(view, service);
   const serving = open.filter(
     (node) =>
       needsHealthCheck &&
+      isReady(node) &&
       slicesOf(view, service).some(({ endpoints }) =>
         endpoints?.some(({ nodeName, conditions }) => nodeName === nameOf(node) && conditions?.ready === true),
       ),
