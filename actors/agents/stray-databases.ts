@@ -8,6 +8,7 @@ import {
   strayDatabaseCondition,
   strayDatabasesAmong,
 } from '../../cluster/objects/records/projects/stray-databases.ts';
+import { failingCheckOf } from '../../cluster/objects/records/projects/health-restarts.ts';
 import { isOfProject } from '../../cluster/objects/records/projects/project-runs.ts';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { rfc3339 } from '../../cluster/objects/values/time.ts';
@@ -19,6 +20,9 @@ import type { Agent } from './agent.ts';
 const firstPauseMs = 1_000;
 const pauseMsMax = 10 * 60_000;
 
+/** One that fails its health check may be restarted soon, which its databases must prevent. */
+const hasServed = (pod: Pod): boolean => isReady(pod) || failingCheckOf(pod) !== null;
+
 export function createStrayDatabaseAgent(services: PeerServices): Agent {
   /** The timer of each watched pod, by its uid. */
   const timers = new Map<string, unknown>();
@@ -29,14 +33,14 @@ export function createStrayDatabaseAgent(services: PeerServices): Agent {
 
   function watch(pod: Pod): void {
     const isService = isOfProject(pod) && pod.metadata.ownerReferences?.[0]?.kind === 'ReplicaSet';
-    if (isService && isReady(pod) && !timers.has(pod.metadata.uid)) lookAfter(pod, 0);
+    if (isService && hasServed(pod) && !timers.has(pod.metadata.uid)) lookAfter(pod, 0);
   }
 
   function lookAfter(watched: Pod, pauseMs: number): void {
     const { uid } = watched.metadata;
     const timer = services.clock.setTimeout(() => {
       const pod = latestOf(watched);
-      if (pod === null || !isReady(pod)) return void timers.delete(uid);
+      if (pod === null || !hasServed(pod)) return void timers.delete(uid);
       filesWrittenBy(pod, [], 0, (files) => {
         if (files !== null) note(pod, files);
         lookAfter(pod, Math.min(pauseMsMax, 2 * pauseMs || firstPauseMs));

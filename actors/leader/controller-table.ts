@@ -73,6 +73,7 @@ import { createVolumeTaskController } from './controllers/volume-task/controller
 import { controllerManager } from '../../cluster/api/internal/write.ts';
 import type { Author } from '../../cluster/api/internal/write.ts';
 import { createChoreController } from './controllers/chores/controller.ts';
+import { createHealthRestartController } from './controllers/projects/health-restarts.ts';
 import { createPreviewExpiryController } from './controllers/projects/preview-expiry.ts';
 import { enforcedSizesController } from './controllers/volume/enforced-sizes.ts';
 
@@ -156,6 +157,7 @@ export const controllers: readonly ControllerEntry[] = [
   { name: 'image-store', define: createImageController, author: unchecked, group: 'cluster' },
   { ...stateless(spareImageController), author: unchecked, group: 'cluster' },
   { name: 'project-runs', define: createProjectController, author: unchecked, group: 'cluster' },
+  { name: 'health-restarts', define: createHealthRestartController, author: unchecked, group: 'workloads' },
   { name: 'chores', define: createChoreController, author: unchecked, group: 'cluster' },
   {
     name: 'deleted-volumes',

@@ -463,6 +463,10 @@ export const keyTable = {
     is: 'annotation', on: ['PersistentVolumeClaim'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'It [named no class](../guides/storage.md#which-class-a-claim-gets): `undecided` until its first pod has a node, and then `no-room`, `no-nodes` or `no-quota` if that kept it local.',
   },
+  'restart-order': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: 'The last order to restart its container for [a failing health check](deploying.md#restarting-a-hung-service).',
+  },
   'restarting': {
     is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
     help: 'Its peer [stopped cleanly](../operating/failures.md).',

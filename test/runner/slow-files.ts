@@ -29,6 +29,8 @@ const scenarios = [
   'first-voters',
   'full-newcomer',
   'handovers',
+  'health-restarts',
+  'health-restarts-nodes',
   'incarnation',
   'interrupted-add',
   'interrupted-rebuild',

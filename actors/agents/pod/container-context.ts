@@ -3,8 +3,10 @@
 import { sameContent } from '../../../cluster/canonical.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
+import { failingCheckOf, isRestartOrdered } from '../../../cluster/objects/records/projects/health-restarts.ts';
 import type { Container, ContainerStatus, ResourceRequirements } from '../../../cluster/objects/types.ts';
 import { crashDelayMs } from './backoff.ts';
+import { hasHealthCheck } from './check-report.ts';
 import { containerNamed, currentSandbox, newest, nextAttempt, roleOf, storedStatus } from './context.ts';
 import type { KnownContainer, Trouble } from './context.ts';
 import type { PodDependencies } from './dependencies.ts';
@@ -53,9 +55,11 @@ export interface ContainerContext extends ContainerInput {
   readonly stoppedId: string | null;
   /** Failed stop calls in this run. */
   readonly failures: number;
+  /** Describes the compose health check that this run has passed and now fails. */
+  readonly failingCheck: string | null;
 }
 
-export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness' | 'hold';
+export type StopCause = 'image' | 'resize' | 'postStart' | 'startup' | 'liveness' | 'health' | 'hold';
 
 export function initialContext(input: ContainerInput): ContainerContext {
   const { restartCount = 0, state, lastState } = storedStatus(input.deps.facts.pod, input.name) ?? {};
@@ -71,6 +75,7 @@ export function initialContext(input: ContainerInput): ContainerContext {
     finishedId: null,
     stoppedId: state?.terminated?.containerID?.replace(/^[^:]*:\/\//, '') ?? null,
     failures: 0,
+    failingCheck: null,
     launchedWith: specOf(input).resources,
   };
 }
@@ -85,6 +90,17 @@ export function reportedStatus(context: ContainerInput): ContainerStatus | null 
   const isCurrent = status?.containerID?.endsWith(`://${latest(context)?.fact.id}`) === true;
   return isCurrent && status?.state?.running !== undefined ? status : null;
 }
+
+/** What the stored status says of this run's health check, if that is failing. */
+export function reportedFailingCheck(context: ContainerInput): string | null {
+  const { pod } = context.deps.facts;
+  if (!hasHealthCheck(pod, context.name) || reportedStatus(context)?.ready !== false) return null;
+  return failingCheckOf(pod)?.message ?? null;
+}
+
+/** Whether the leader has ordered this run's restart, for a health check that still fails. */
+export const mustRestartForHealth = (context: ContainerContext): boolean =>
+  context.failingCheck !== null && reportedStatus(context) !== null && isRestartOrdered(context.deps.facts.pod);
 
 export function newRun(context: ContainerContext): Partial<ContainerContext> {
   const started = reportedStatus(context)?.started === true;
@@ -198,6 +214,14 @@ export function stopBecause(context: ContainerContext, stopCause: StopCause): Pa
   const killAtMs = deps.time().nowMs + (ownSeconds === undefined ? graceMs(deps.facts.pod) : ownSeconds * 1000);
   if (stopCause === 'resize') {
     const stop = { killAtMs, waitsForTurn: false, message: `Container ${name} resize requires restart` };
+    return { stopCause, stop, backOffStep: 0 };
+  }
+  if (stopCause === 'health') {
+    const stop = {
+      killAtMs,
+      waitsForTurn: false,
+      message: `Container ${name} ${context.failingCheck}, will be restarted`,
+    };
     return { stopCause, stop, backOffStep: 0 };
   }
   const what = byProbe ? `failed ${stopCause} probe` : 'definition changed';

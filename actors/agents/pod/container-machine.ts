@@ -3,15 +3,19 @@
 //     stopped → launching → running → exited → backOff → launching → …
 //                              │         └───→ finished
 //                              ├ lifecycle: postStart → startup → started → preStop → awaitingTurn → signalling
-//                              └ readiness: unready ⇄ ready
+//                              └ readiness: unready ⇄ ready ⇄ failing (a compose health check, for which the leader may order a restart)
 //
 // `deciding` picks the state that matches what the runtime has, which is also how a restarted peer resumes.
 
 import { and, assertEvent, assign, cancel, forwardTo, not, or, raise, setup } from 'xstate';
+import { healthRestartLimits } from '../../../cluster/limits/health-restarts.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
 import { clearsBackoff, retryDelayMs } from './backoff.ts';
+import { failingCheckText, hasHealthCheck } from './check-report.ts';
 import * as container from './container-context.ts';
 import type { ContainerContext, ContainerInput, StopOrder } from './container-context.ts';
+import { searchForDatabases } from './database-search.ts';
+import type { SearchEvent } from './database-search.ts';
 import { runHandler } from './handler.ts';
 import type { HandlerEvent } from './handler.ts';
 import { launchMachine } from './launch-machine.ts';
@@ -30,7 +34,8 @@ export type ContainerEvent =
   | { readonly type: 'facts.changed' | 'runtime.up' | 'grace.expired' }
   | CallEvent
   | HandlerEvent
-  | ProbeEvent;
+  | ProbeEvent
+  | SearchEvent;
 
 interface Args {
   readonly context: ContainerContext;
@@ -54,7 +59,7 @@ const launchEvents = {
 
 export const containerMachine = setup({
   types: { context: {} as ContainerContext, input: {} as ContainerInput, events: {} as ContainerEvent },
-  actors: { launchMachine, probeMachine, runHandler, runtimeCall },
+  actors: { launchMachine, probeMachine, runHandler, runtimeCall, searchForDatabases },
   guards: {
     isWanted: ({ context }) => context.wanted,
     mustStop: ({ context }) => context.stop !== null,
@@ -81,6 +86,9 @@ export const containerMachine = setup({
     hasReadinessProbe: ({ context }) => container.specOf(context).readinessProbe !== undefined,
     hasStarted: ({ context }) => context.started,
     wasReady: ({ context }) => container.reportedStatus(context)?.ready === true,
+    wasFailing: ({ context }) => container.reportedFailingCheck(context) !== null,
+    hasHealthCheck: ({ context }) => hasHealthCheck(context.deps.facts.pod, context.name),
+    isRestartOrdered: ({ context }) => container.mustRestartForHealth(context),
     isHandingOver: ({ context }) => handoverPauseMs(context.deps) > 0,
     needsPreStop: ({ context }) => container.needsPreStop(context),
     isItsTurn: ({ context }) => context.stop?.waitsForTurn !== true,
@@ -91,6 +99,7 @@ export const containerMachine = setup({
     finishDelay: kubeletLimits.finishDelayMs,
     handoverPause: ({ context }) => handoverPauseMs(context.deps),
     graceLeft: ({ context }) => container.graceLeftMs(context),
+    searchRetry: healthRestartLimits.searchRetryMs,
     retry: ({ context }) => retryDelayMs(context.failures),
   },
   actions: {
@@ -107,6 +116,13 @@ export const containerMachine = setup({
     markFinished: assign({ finishedId: ({ context }) => container.latest(context)?.fact.id ?? null }),
     markStopped: assign({ stoppedId: ({ context }) => context.id }),
     markStarted: assign({ started: true }),
+    noteFailingCheck: assign({
+      failingCheck: ({ context, event }) =>
+        event.type === 'readiness.failed'
+          ? failingCheckText(context.deps, event.output ?? '')
+          : container.reportedFailingCheck(context),
+    }),
+    clearFailingCheck: assign({ failingCheck: null }),
     countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
     countRestart: assign({ backOffStep: ({ context }) => context.backOffStep + 1 }),
     clearBackOff: assign({ backOffStep: 0 }),
@@ -188,6 +204,13 @@ export const containerMachine = setup({
                 { guard: 'imageChanged', target: 'stopping', actions: { type: 'stopBecause', params: 'image' } },
                 { guard: 'resizeNeedsRestart', target: 'stopping', actions: { type: 'stopBecause', params: 'resize' } },
               ],
+              on: {
+                'search.clear': {
+                  guard: 'isRestartOrdered',
+                  target: 'stopping',
+                  actions: { type: 'stopBecause', params: 'health' },
+                },
+              },
               initial: 'spawned',
               states: {
                 spawned: { always: [{ guard: 'needsPostStart', target: 'postStart' }, { target: 'startup' }] },
@@ -285,6 +308,7 @@ export const containerMachine = setup({
               always: [
                 { guard: and(['hasStarted', not('hasReadinessProbe')]), target: 'ready' },
                 { guard: and(['hasStarted', 'wasReady']), target: 'probing.ready' },
+                { guard: and(['hasStarted', 'wasFailing']), target: 'probing.failing' },
                 { guard: 'hasStarted', target: 'probing' },
               ],
             },
@@ -293,7 +317,34 @@ export const containerMachine = setup({
               initial: 'unready',
               states: {
                 unready: { on: { 'readiness.passed': 'ready' } },
-                ready: { tags: 'ready', on: { 'readiness.failed': 'unready' } },
+                ready: {
+                  tags: 'ready',
+                  on: {
+                    'readiness.failed': [
+                      { guard: 'hasHealthCheck', target: 'failing.awaitingOrder' },
+                      { target: 'unready' },
+                    ],
+                  },
+                },
+                // Only a run that was ready gets here, so a start is never interrupted.
+                failing: {
+                  entry: 'noteFailingCheck',
+                  exit: 'clearFailingCheck',
+                  on: { 'readiness.passed': 'ready' },
+                  initial: 'resumed',
+                  states: {
+                    // The container may have recovered while this peer was away.
+                    resumed: { on: { 'readiness.failed': 'awaitingOrder' } },
+                    awaitingOrder: {
+                      always: { guard: and(['isRestartOrdered', not('mustStop')]), target: 'searching' },
+                    },
+                    searching: {
+                      invoke: { src: 'searchForDatabases', input: ({ context: { deps, name } }) => ({ deps, name }) },
+                      on: { 'search.*': 'searched' },
+                    },
+                    searched: { after: { searchRetry: 'awaitingOrder' } },
+                  },
+                },
               },
             },
             ready: { tags: 'ready' },

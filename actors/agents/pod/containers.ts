@@ -30,6 +30,8 @@ export interface ContainerView {
   readonly inPostStart: boolean;
   readonly started: boolean;
   readonly ready: boolean;
+  /** Describes the compose health check that this run has passed and now fails. */
+  readonly failingCheck: string | null;
   /** Why it is waiting, if something is wrong. */
   readonly trouble: Trouble | null;
 }
@@ -70,6 +72,7 @@ function viewOf(snapshot: Snapshot): ContainerView {
     inPostStart: running && (snapshot.hasTag('postStart') || context.stopCause === 'postStart'),
     started: running && context.started,
     ready: snapshot.hasTag('ready'),
+    failingCheck: context.failingCheck,
     trouble: troubleOf(snapshot),
   };
 }

@@ -23,6 +23,8 @@ export interface HandlerEvent {
   readonly type: `handler.${ProbeResult['outcome']}`;
   readonly message: string;
   readonly warning?: string;
+  /** Of a command: the message without the command itself, whose arguments may be passwords. */
+  readonly output?: string;
 }
 
 export interface HandlerInput {
@@ -38,7 +40,8 @@ export interface HandlerInput {
 
 export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, sendBack }) => {
   const { deps, name, handler, timeoutMs } = input;
-  const reply = ({ outcome, ...words }: ProbeResult): void => sendBack({ ...words, type: `handler.${outcome}` });
+  const reply = ({ outcome, ...words }: ProbeResult & Pick<HandlerEvent, 'output'>): void =>
+    sendBack({ ...words, type: `handler.${outcome}` });
   const replyAfter = (delayMs: number, result: ProbeResult): (() => void) => {
     const timer = deps.clock.setTimeout(() => reply(result), delayMs);
     return () => deps.clock.clearTimeout(timer);
@@ -78,8 +81,13 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
     };
     deps.probe(call, (result) => {
       const port = result.outcome === 'failure' ? otherPorts.shift() : undefined;
-      if (port !== undefined && next.type === 'tcp') attempt({ ...next, port });
-      else reply({ ...result, message: withoutHiddenValues(result.message, hidden) });
+      if (port !== undefined && next.type === 'tcp') return attempt({ ...next, port });
+      const output = next.type === 'exec' ? result.message.replaceAll(`"${next.command.join(' ')}"`, '…') : '';
+      reply({
+        ...result,
+        message: withoutHiddenValues(result.message, hidden),
+        output: withoutHiddenValues(output, hidden),
+      });
     });
   }
   attempt(action);

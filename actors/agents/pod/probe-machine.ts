@@ -18,6 +18,8 @@ import type { HandlerEvent } from './handler.ts';
 export type ProbeKind = 'startup' | 'readiness' | 'liveness';
 export interface ProbeEvent {
   readonly type: `${ProbeKind}.${'passed' | 'failed'}`;
+  /** Of the last attempt, if the probe has failed. */
+  readonly output?: string;
 }
 
 export interface ProbeInput {
@@ -35,6 +37,8 @@ export interface ProbeContext extends ProbeInput {
   readonly successes: number;
   readonly failures: number;
   readonly probedAtMs: number;
+  /** Of the last failure. */
+  readonly output: string;
   /**
    * The probe's last verdict. While it is true, the probe runs at its configured period, so that faster probing can't
    * make the container unready sooner than configured.
@@ -69,11 +73,15 @@ export const probeMachine = setup({
   actions: {
     noteTime: assign({ probedAtMs: ({ context }) => context.deps.time().nowMs }),
     countSuccess: assign(({ context }) => ({ successes: context.successes + 1, failures: 0, eager: false })),
-    countFailure: assign(({ context }) => ({ successes: 0, failures: context.failures + 1 })),
+    countFailure: assign(({ context, event }) => ({
+      successes: 0,
+      failures: context.failures + 1,
+      output: event.type === 'due' ? '' : (event.output ?? ''),
+    })),
     notePassing: assign({ isPassing: true }),
     noteFailing: assign({ isPassing: false }),
     reportPassed: sendParent(({ context }) => ({ type: `${context.kind}.passed` })),
-    reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed` })),
+    reportFailed: sendParent(({ context }) => ({ type: `${context.kind}.failed`, output: context.output })),
     record: ({ context: { deps, kind, name, probedAtMs }, event }) => {
       if (event.type === 'due') return;
       deps.probed?.({
@@ -100,6 +108,7 @@ export const probeMachine = setup({
     successes: 0,
     failures: 0,
     probedAtMs: 0,
+    output: '',
     isPassing: !input.eager,
     frequentUntilMs: frequentUntilMs(input),
   }),

@@ -3,6 +3,7 @@
 // Source: Kubernetes documentation, "Pod Lifecycle", and the kubelet's generateAPIPodStatus.
 
 import { memoryShortageCondition } from '../../../cluster/objects/records/memory/memory-evictions.ts';
+import { failingCheckCondition } from '../../../cluster/objects/records/projects/health-restarts.ts';
 import { conditionOf, withCondition } from '../../../cluster/objects/conditions.ts';
 import { controllerOf } from '../../../cluster/objects/objects.ts';
 import type {
@@ -233,7 +234,7 @@ function conditionsOf(
   if (view.restartingAll) set({ type: 'AllContainersRestarting', status: 'True', reason: 'RestartAllContainersStarted' });
   else if (conditionOf(conditions, 'AllContainersRestarting') !== null) set({ type: 'AllContainersRestarting', status: 'False' });
   set({ type: 'PodScheduled', status: 'True' });
-  for (const [type, cause] of Object.entries(resizeConditions(view))) {
+  for (const [type, cause] of Object.entries({ ...resizeConditions(view), ...healthConditions(view) })) {
     if (cause !== null) set({ type, status: 'True', ...cause });
     else conditions = conditions.filter((condition) => condition.type !== type);
   }
@@ -250,6 +251,12 @@ function resizeConditions({ facts, stopped, resizeError }: PodView): Record<stri
     PodResizePending: stopped ? null : facts.resize?.refusal ?? null,
     PodResizeInProgress: differences(facts).length > 0 ? progress : null,
   };
+}
+
+function healthConditions({ facts, container }: PodView): Record<string, Partial<Trouble> | null> {
+  const [first] = facts.pod.spec.containers;
+  const message = first === undefined ? null : container(first.name).failingCheck;
+  return { [failingCheckCondition]: message === null ? null : { message } };
 }
 
 type Judgement = Pick<Condition, 'status'> & { readonly reason?: string; readonly message?: string };

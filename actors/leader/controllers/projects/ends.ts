@@ -8,6 +8,7 @@ import { controllerOf, resources } from '../../../../cluster/objects/objects.ts'
 import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import { isReplaced } from '../../../../cluster/objects/records/applications/outages.ts';
+import { lastRestartOrderOf } from '../../../../cluster/objects/records/projects/health-restarts.ts';
 import type { ServiceEnd } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import type { Container, Node, Pod } from '../../../../cluster/objects/types.ts';
 import { mebibytes } from '../../../../cluster/objects/values/amounts.ts';
@@ -27,6 +28,8 @@ export function exitOf(pod: Pod, container: Container): ServiceEnd | null {
   if (end.reason === fencedReason) return because(`fenced: ${end.message ?? 'its lease expired'}`);
   if (end.reason === 'OOMKilled') return because(outOfMemory);
   if (pod.status?.reason === 'Evicted') return because(`evicted from node ${pod.spec.nodeName}`);
+  const order = lastRestartOrderOf(pod);
+  if (order !== null && order.containerID === end.containerID) return because('failed its health check');
   // On a busy host, the engine may miss the kernel's notice.
   const isSuspect = end.exitCode === 137 && end.reason === 'Error' && limit > 0;
   return because(`exit code ${end.exitCode}${isSuspect ? `, perhaps ${outOfMemory}` : ''}`);

@@ -38,6 +38,7 @@ import { electionBehind } from './leader-services.ts';
 import { leakProblems } from '../memory/leak-problems.ts';
 import { nodeOf } from '../nodes/member-nodes.ts';
 import { isLoadFailure } from './load-failure.ts';
+import { restartOutlook } from './restart-outlook.ts';
 import { createSubset } from '../../../../cluster/state/grouping.ts';
 import { finish, mapEach } from '../../../core/scan.ts';
 import type { Scan } from '../../../core/scan.ts';
@@ -214,7 +215,11 @@ function outage(state: State, workload: KubeObject, nowMs: number): Problem | nu
     ...(pods.length === 0 && available === null ? [workload.metadata.creationTimestamp] : []),
   ];
   if (!since.some((time) => ageMs(time, nowMs) >= startMs)) return null;
-  return problem('NoReadyPod', named(workload), `has no ready pod${explain(workload, pods)}.`);
+  return problem(
+    'NoReadyPod',
+    named(workload),
+    `has no ready pod${explain(workload, pods)}.${restartOutlook(state, pods)}`,
+  );
 }
 
 const isLate = (pod: Pod, nowMs: number): boolean => !isReady(pod) && ageMs(unreadySince(pod), nowMs) >= startMs;
@@ -302,7 +307,7 @@ function shortage(state: State, serving: AilingWorkload, nowMs: number): Problem
   return problem(
     'TooFewReadyPods',
     workload,
-    `has ${ready} of the ${needed} ready pods that it needs${explain(pods[0], down)}.`,
+    `has ${ready} of the ${needed} ready pods that it needs${explain(pods[0], down)}.${restartOutlook(state, down)}`,
   );
 }
 

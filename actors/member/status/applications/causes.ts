@@ -4,6 +4,8 @@ import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { conditionOf, hidesNodeLoss } from '../../../../cluster/objects/conditions.ts';
 import { listAt } from '../../../../cluster/objects/fields.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
+import { failingCheckOf } from '../../../../cluster/objects/records/projects/health-restarts.ts';
+import { isFailingItsCheck } from '../../../../cluster/state/applications/health-restarts.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod } from '../../../../cluster/objects/types.ts';
 
 /** Why the pod is not ready. Empty if the status gives no cause. */
@@ -15,8 +17,15 @@ export function podCause(pod: Pod): string {
     return condition?.status === 'False' ? condition.message || (condition.reason ?? '') : '';
   };
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const check = isFailingItsCheck(pod)
+    ? `container ${pod.spec.containers[0]?.name} ${failingCheckOf(pod)?.message}`
+    : '';
   const cause =
-    status?.message || failed('PodScheduled') || containers.map(containerCause).find(Boolean) || failed('Ready');
+    status?.message ||
+    failed('PodScheduled') ||
+    check ||
+    containers.map(containerCause).find(Boolean) ||
+    failed('Ready');
   return cause.slice(0, dashboardLimits.causeCharsMax);
 }
 

@@ -69,8 +69,7 @@ export interface Readiness {
 }
 
 /**
- * As in Compose, failing the check restarts nothing, and the file's settings override the image's. Without a check,
- * a pod is ready once it listens on `port`.
+ * As in Compose, the file's settings override the image's. Without a check, a pod is ready once it listens on `port`.
  */
 export function readinessOf(context: ServiceContext, port: number | undefined): Readiness {
   const check: Healthcheck = { ...imageCheckOf(context, port), ...context.service.healthcheck };

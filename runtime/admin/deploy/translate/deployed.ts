@@ -12,6 +12,8 @@ export interface Notes {
   readonly config?: KnownConfig | undefined;
   /** Release 0.4.0 created the service, which is restarted whenever it exits. */
   readonly alwaysRestarts?: true | undefined;
+  /** The leader restarts its container when that keeps failing its health check. */
+  readonly restartsUnhealthy?: true | undefined;
   readonly replicasAreFromFile?: true | undefined;
   /**
    * The process limits from the compose file. Absent if the cluster didn't support them when the service was deployed.

@@ -61,7 +61,18 @@ export interface Reach {
 
 export function reachOf(context: ServiceContext): Reach {
   const { ports = [], expose = [], 'x-shoal': extension } = context.service;
-  const keys = ['domain', 'path', 'port', 'scratch', 'client_address', 'public', 'backup', 'schedule', ...siteKeys];
+  const keys = [
+    'domain',
+    'path',
+    'port',
+    'scratch',
+    'client_address',
+    'public',
+    'backup',
+    'schedule',
+    'restart_unhealthy',
+    ...siteKeys,
+  ];
   const { port, client_address: clientAddress = true } = extensionOf(extension, keys, context);
   if (typeof clientAddress !== 'boolean') context.refuse('x-shoal.client_address', 'expected true or false');
   const domains = domainsOf(context.service);

@@ -4,6 +4,7 @@ import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { concurrentWritersAnnotation } from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import { mayShareVolumes } from './concurrent-writers.ts';
+import { restartsUnhealthy } from './health-restarts.ts';
 import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
 import { containerOf, drainSeconds, lifecycleOf, readinessOf, stopSignalOf } from './container.ts';
@@ -188,6 +189,7 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const notes: Notes = {
     config: surroundings.configOf?.(context.name),
     alwaysRestarts: alwaysRestarts || undefined,
+    restartsUnhealthy: restartsUnhealthy(context, reach, probe),
     replicasAreFromFile: (deploy.replicas ?? service.scale) !== undefined || undefined,
     hasNoNetwork: service.network_mode === 'none' || undefined,
     copies: mounted.copies,

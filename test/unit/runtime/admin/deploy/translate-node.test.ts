@@ -308,4 +308,26 @@ test("a command doesn't wait for a helper pod that no node's runtime can run", a
   assert.match(await outcomeOn('docker'), 'it waits');
 });
 
+test('a server with a check is restarted when it hangs, and a worker or a database is not', () => {
+  const healthcheck = { test: ['CMD', 'check'] };
+  const server = { image: 'shop/web', healthcheck, expose: ['80'] };
+  const restarts = (app, changes) =>
+    JSON.parse(alone(app, changes).plan.units[0].workload.metadata.annotations['shoal.dev/compose']).restartsUnhealthy;
+  const exposing = { configOf: () => ({ ports: ['80/tcp'], volumes: [] }) };
+  const asked = (value) => ({ 'x-shoal': { restart_unhealthy: value } });
+  assert.ok(restarts(server));
+  assert.ok(restarts({ healthcheck }, exposing));
+  assert.ok(restarts({ ...server, image: 'postgrest/postgrest' }));
+  assert.ok(restarts({ ...server, image: 'redis:8', ...asked(true) }));
+  assert.not(restarts({ healthcheck, command: ['work'] }, exposing));
+  assert.not(restarts({ expose: ['80'] }));
+  assert.not(restarts({ ...server, ...asked(false) }));
+  assert.not(restarts(server, { isPortable: true }));
+  for (const image of ['postgres:18', 'ghcr.io/immich-app/postgres:14', 'bitnami/mariadb-galera', 'valkey/valkey'])
+    assert.not(restarts({ ...server, image }), image);
+  assert.not(restarts({ ...server, healthcheck: { test: ['CMD-SHELL', '/usr/bin/mysqladmin ping'] } }));
+  assert.match(alone({ healthcheck, ...asked(true) }).warned, "ignored: a worker's check may fail");
+  assert.match(alone({ ...server, ...asked('never') }).refused, 'restart_unhealthy: expected true or false');
+});
+
 test.run();
