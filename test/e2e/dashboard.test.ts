@@ -143,7 +143,11 @@ step('Services, Ingresses and claims have their pages', async () => {
     pathType: 'Prefix',
     backend: { service: { name, port: { number: 80 } } },
   }));
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+  };
   const objects = [
     [`${core}/services`, 'web', { selector: { app: 'web' }, ports: [{ port: 80 }] }],
     [ingresses, 'front', { rules: [{ host: 'shop.test', http: { paths } }] }],

@@ -116,7 +116,7 @@ test('an outage spreads to those that name a Service or declare it, and to their
   const user = (name, container) => workload(name, 1, on('node-2'), { container });
   const found = await onThree(
     [
-      database('db', 1, on('node-1')),
+      database('db', 1, on('node-1'), 'local'),
       service('db'),
       service('url'),
       user('url', { env: [{ name: 'URL', value: 'postgres://me:secret@db:5432/shop' }] }),
@@ -191,7 +191,7 @@ test('local data is reported as lost, and no fix restarts or duplicates its pod'
 });
 
 test('a database on a local claim is told to move it, and then fails over while enough copies are left', async () => {
-  const { fixes, afterFixes } = await rehearse({ nodes: three, manifests: [database('db', 1)] });
+  const { fixes, afterFixes } = await rehearse({ nodes: three, manifests: [database('db', 1, {}, 'local')] });
   assert.equal(
     fixes.map(({ command }) => command),
     ['shoal volume move -n default data-db-0'],
@@ -207,6 +207,13 @@ test('a database on a local claim is told to move it, and then fails over while 
   assert.equal(await verdicts({ nodes: [{ count: 5 }], manifests }, 'node=node-3,node-4'), {
     db: 'down for about 326 s',
   });
+});
+
+test('a lone claim without a class is replicated, but only on Shoal', async () => {
+  const manifests = [database('db', 1, near('node-2'))];
+  assert.match((await onThree(manifests, 'node=node-2')).db, /^down for about \d+ s$/);
+  const elsewhere = await onThree(manifests, 'node=node-2', { timings: 'kubernetes' });
+  assert.equal(elsewhere, { db: 'down until someone acts' });
 });
 
 test('missing Secrets and storage drivers are assumed, and said to be', async () => {
@@ -358,7 +365,7 @@ test('the model predicts what simulated peers do', async () => {
   const manifests = [
     workload('solo', 1, near('node-2')),
     workload('large', 3, {}, cpu('3')),
-    database('db', 1, near('node-2')),
+    database('db', 1, near('node-2'), 'local'),
   ];
   const { snapshot } = await fromScenario(await loadScenario({ nodes: three, manifests }));
   const { outcomes } = await runTrial(snapshot, { kind: 'node', title: '', nodes: ['node-2'] });

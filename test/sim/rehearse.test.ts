@@ -17,7 +17,7 @@ const withClaim = {
   volumeClaimTemplates: [
     {
       metadata: { name: 'data' },
-      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+      spec: { storageClassName: 'local', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
     },
   ],
 };

@@ -99,6 +99,8 @@ export class Provisioner {
   }
 
   #withDefaultReplication(claim: PersistentVolumeClaim, pod: Pod, workload: KubeObject | null): PersistentVolumeClaim {
+    // A pod that has a node has a volume too, and nothing says that it is a replicated one.
+    if (pod.spec.nodeName) return claim;
     const isOpen = isUndecided(claim) || (classNameOf(claim) === '' && claim.spec.storageClassName === undefined);
     if (!this.#replicatesByDefault || !isOpen || !takesAnyVolume(claim) || needsNoCopies(claim, pod, workload))
       return claim;

@@ -6,7 +6,11 @@ import { application, markup } from './fixtures.ts';
 export async function createProject({ api }) {
   const core = '/api/v1/namespaces/my-blog';
   await api.json('POST', '/api/v1/namespaces', { metadata: { name: 'my-blog' } });
-  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = {
+    storageClassName: 'local',
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+  };
   await api.json('POST', `${core}/persistentvolumeclaims`, { metadata: { name: 'uploads' }, spec: claim });
 
   const site = application('site', 1);
