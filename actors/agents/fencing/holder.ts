@@ -16,7 +16,7 @@ import type { ContainerStart } from '../agent.ts';
 import { createLapseDiagnosis } from './lapse.ts';
 import { leaseMachine } from './machine.ts';
 import type { Grant } from './machine.ts';
-import { isGranted, mayChangeLength, renewalOp } from './renewal.ts';
+import { isGranted, isLeftToWatchdog, mayChangeLength, renewalOp } from './renewal.ts';
 
 export type { ContainerStart };
 
@@ -109,6 +109,7 @@ export function createLeaseHolder(
   }
 
   function sendRenewal(): void {
+    if (isLeftToWatchdog(services, pod, terms)) return;
     const sentMs = services.nowMs();
     const seconds = guarding.restartSeconds ?? terms.seconds;
     diagnosis.renewing();

@@ -1,14 +1,22 @@
-// The write that renews a fenced pod's Lease, and the rule for when it counts.
+// The write that renews a fenced pod's Lease, and the rules for when it is sent and when it counts.
 
-import { fenceLeaseKey, newFenceLease, notFencedAnnotation } from '../../../cluster/objects/records/nodes/fencing.ts';
+import { isReadyNode } from '../../../cluster/objects/conditions.ts';
+import {
+  fenceLeaseKey,
+  isLeasedWorker,
+  newFenceLease,
+  notFencedAnnotation,
+} from '../../../cluster/objects/records/nodes/fencing.ts';
 import type { LeaseTerms } from '../../../cluster/objects/records/nodes/fencing.ts';
 import { keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Lease, Pod } from '../../../cluster/objects/types.ts';
+import { parseTime } from '../../../cluster/objects/values/time.ts';
 import { get } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Op } from '../../../cluster/state/types.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
+import { currentOwnNode } from '../own-node.ts';
 
 /**
  * A lease of fixed length expects no revision, so that a slow renewal doesn't make the next one conflict. That of a
@@ -29,6 +37,18 @@ export function renewalOp(services: PeerServices, pod: Pod, terms?: LeaseTerms, 
   if (stored === null) return { op: 'create', key, object };
   const expectsRevision = terms !== undefined && mayChangeLength(terms);
   return expectsRevision ? updateOp(resources.leases, stored, object) : { op: 'update', key, object };
+}
+
+/**
+ * Whether a lone worker is past its grace period on a node that isn't ready, and so may never be stopped, as when the
+ * engine is down. Its lease is then left to expire: the watchdog needs no engine, and the successor gets its turn.
+ */
+export function isLeftToWatchdog(services: PeerServices, pod: Pod, terms: LeaseTerms): boolean {
+  const current = get<Pod>(services.state(), keyOf(resources.pods, pod));
+  if (terms.isOptional !== true || current === null || !isLeasedWorker(current)) return false;
+  const node = currentOwnNode(services);
+  const killAtMs = parseTime(current.metadata.deletionTimestamp) ?? Infinity;
+  return killAtMs < services.wallMs() && node !== null && !isReadyNode(node);
 }
 
 /** Whether a restart of the peer may lengthen the lease. One whose owner has chosen its length keeps that. */

@@ -126,6 +126,14 @@ test('with three voters, it fails over within 20 s, even while an update waits f
   scene.replace('a partition', () => cutOff(scene, 3, 60_000), 20_000);
 });
 
+test("it leaves a node whose engine stays down, once it can't be running there", () => {
+  const scene = running(3);
+  const fault = { kind: 'runtime-down', peer: scene.home(), containers: 'live', forMs: 600_000 };
+  const [old] = scene.uids();
+  scene.strike(fault);
+  scene.alone('its successor', () => scene.uids().some((uid) => uid !== old), 150_000);
+});
+
 test('a smaller cluster replaces it without a fence, and can update it while the old node is away', () => {
   const object = worker();
   const preference = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['peer-2'] }] };
