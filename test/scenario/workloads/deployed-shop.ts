@@ -16,6 +16,7 @@ const programs = {
   crashes: { exitAfterMs: 200, exitCode: 1 },
   'crashes-soon': { exitAfterMs: 2_500, exitCode: 1 },
   'crashes-late': { exitAfterMs: 20_000, exitCode: 1 },
+  quits: { exitAfterMs: 1_000, exitCode: 0 },
   'never-listens': { servesAfterMs: Infinity },
   errs: { page: () => 500 },
   'errs-late': { page: (ageMs) => (ageMs < 20_000 ? 200 : 500) },

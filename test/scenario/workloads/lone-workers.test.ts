@@ -51,6 +51,13 @@ test("a deployment waits for a lone worker's last job beyond its timeout", () =>
     assert.ok(shop.cluster.loop.now() - beganMs > 60_000);
   }));
 
+test('a deployment fails if the successor of a running lone worker exits with 0', () =>
+  withShop(version(1, { restart: undefined }), async (shop) => {
+    const quitting = version('quits', { restart: undefined });
+    assert.match(await shop.fails('deploy', quitting), 'clock failed: it exited with code 0');
+    assert.match(await shop.succeeds('deploy', quitting), 'clock: finished');
+  }));
+
 function worker(image = 'shoal/clock:1') {
   const object = deployment('clock', 1);
   object.metadata.annotations = { 'shoal.dev/lone': 'true' };

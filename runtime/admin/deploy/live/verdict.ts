@@ -9,6 +9,7 @@ import {
 } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { conditionOf, isReady } from '../../../../cluster/objects/conditions.ts';
 import { imageWaitCondition, imageWaitReasons } from '../../../../cluster/objects/records/applications/image-wait.ts';
+import { isLone } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { fencedReason } from '../../../../cluster/objects/records/nodes/fencing.ts';
 import { endOf } from '../../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../../cluster/objects/kinds/job.ts';
@@ -67,6 +68,8 @@ export interface Expectation {
   readonly restarts?: boolean | undefined;
   /** It has published ports or domains, so finishing is a failure. */
   readonly serves?: boolean;
+  /** The Deployment as it was before. */
+  readonly before?: KubeObject | undefined;
 }
 
 export function rolloutVerdict(
@@ -83,7 +86,8 @@ export function rolloutVerdict(
   const own = newest === undefined ? [] : ownedBy(newest, pods),
     finished = own.filter(isFinished);
   const hasEnded = wanted === 0 && metadata.annotations?.[stoppedReplicasAnnotation] !== undefined;
-  if ((hasEnded || finished.length > 0) && (expected.serves === true || replicas > updatedReplicas) && own[0])
+  const mustRun = expected.serves === true || replicas > updatedReplicas || replacesLoneWorker(deployment, expected);
+  if ((hasEnded || finished.length > 0) && mustRun && own[0])
     return { state: 'failed', text: 'it exited with code 0 instead of serving', pod: finished[0] ?? own[0] };
   if (hasEnded) return { state: 'done', text: 'finished' };
   const running = wanted - finished.length;
@@ -103,6 +107,13 @@ export function rolloutVerdict(
   const worst = verdicts.find(({ state }) => state === 'failed') ?? verdicts[0];
   return worst ?? { state: 'waiting', text: `${fresh.length} of ${wanted} updated` };
 }
+
+/** Its old pod was working, and has already stopped for the new one. */
+const replacesLoneWorker = (deployment: Deployment, { before }: Expectation): boolean =>
+  before !== undefined &&
+  isLone(deployment) &&
+  ((before as Deployment).status?.availableReplicas ?? 0) > 0 &&
+  revisionOf(before) !== revisionOf(deployment);
 
 /** A Deployment's status leaves out pods that are stopping, but those still run the old code, and may write. */
 export function withOldPods(verdict: Verdict, deployment: Deployment, pods: readonly Pod[]): Verdict {

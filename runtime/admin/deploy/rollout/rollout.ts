@@ -215,7 +215,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
       const seeding = task.phase === 'seeding' ? seed?.job : undefined;
       const verdict = seeding
         ? judge(seeding, {})
-        : await withGrowth(judge(workload, expectationOf(task.unit)), task.unit);
+        : await withGrowth(judge(workload, expectationOf(task.unit, options.installed)), task.unit);
       if (verdict.state !== task.verdict.state || verdict.pod?.metadata.uid !== task.verdict.pod?.metadata.uid)
         task.stateSinceMs = computer().nowMs();
       task.verdict = verdict;
@@ -324,7 +324,11 @@ function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Tas
   return state === 'stuck' && lastedMs > patienceMs;
 }
 
-const expectationOf = (unit: Unit): Expectation => ({ restarts: unit.expectsRestarts, serves: isPublic(unit) });
+const expectationOf = (unit: Unit, installed: readonly KubeObject[]): Expectation => ({
+  restarts: unit.expectsRestarts,
+  serves: isPublic(unit),
+  before: findIn(installed, unit.workload),
+});
 
 /** Whether a claim must be filled from the image, which happens only before a service mounts it for the first time. */
 export function needsSeed({ seed, workload }: Unit, installed: readonly KubeObject[]): boolean {
