@@ -94,6 +94,16 @@ test('a fenced pod moves after its lease, and stops when the quorum is lost', as
   assert.match(stopped.why, 'its fenced pods stop when their leases expire');
 });
 
+test('a lone worker from a manifest stops when the quorum is lost', async () => {
+  const clock = workload('clock', 1);
+  clock.metadata.annotations = { 'shoal.dev/lone': 'true' };
+  const snapshot = await snapshotOf([clock]);
+  const home = /"nodeName":"(.*?)"/.exec(JSON.stringify(snapshot))[1];
+  const others = snapshot.nodes.map(({ name }) => name).filter((name) => name !== home);
+  const { outcomes } = await runTrial(snapshot, { kind: 'pair', title: '', nodes: others });
+  assert.match(Object.values(outcomes)[0]?.why, 'its fenced pods stop when their leases expire');
+});
+
 test('a snapshot keeps every pod on its node, and holds no environment values', async () => {
   const container = { env: [{ name: 'PASSWORD', value: 'hunter2' }] };
   const snapshot = await snapshotOf([
