@@ -22,6 +22,7 @@ const programs = [
   ...sitePrograms,
   'containerd',
   'cpio',
+  'etcd',
   'external-dns',
   'gcc',
   'gitea',
@@ -32,6 +33,7 @@ const programs = [
   'qemu-aarch64-static',
   'qemu-system-aarch64',
   'tcpdump',
+  'valkey-server',
 ];
 
 export function openingComment(path) {
