@@ -4,9 +4,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compare, writesOverKill } from '../../bench/writes.ts';
-import { clusterTests, figure } from './cluster.ts';
+import { clusterTests, figure, until } from './cluster.ts';
 
-const onPeers = clusterTests(test, { peers: 3, runtime: 'process' });
+const onPeers = clusterTests(test, { peers: 3, runtime: 'process', flags: ['--stale-reads', 'none'] });
 const writes = 2_000, valueBytes = 1_024;
 
 onPeers('creates by 256 clients, the leader killed: none is lost, none doubled', async (cluster) => {
@@ -18,7 +18,9 @@ onPeers('creates by 256 clients, the leader killed: none is lost, none doubled',
   const killed = cluster.peers.find((peer) => peer.pid() === 0);
   assert.ok(killed, 'a peer was killed');
   await killed.start();
-  assert.equal(await compare(killed, 'many', result.acknowledged), []);
+  // A peer that takes over 5 s to catch up refuses the read.
+  const compared = () => compare(killed, 'many', result.acknowledged);
+  assert.equal(await until('a list from the restarted peer', compared), []);
 });
 
 onPeers('creates one after the other, the next leader killed', async (cluster) => {
