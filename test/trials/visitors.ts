@@ -93,22 +93,6 @@ const steps = {
     await first.kubectl('uncordon', node);
     assert.equal(failed, []);
   },
-  async restarts() {
-    const { failed } = await underLoad('three restarts of the peer', async () => {
-      // The last absence is long enough for the others to give the node up.
-      for (const [signal, awayMs] of [
-        ['SIGTERM', 0],
-        ['SIGKILL', 0],
-        ['SIGTERM', 15_000],
-      ]) {
-        await first.stop(signal);
-        await sleep(awayMs);
-        await first.start();
-        await sleep(10_000);
-      }
-    });
-    assert.equal(failed, []);
-  },
   async broken() {
     assert.match(await deploy({ status: 500, code: 1 }), /status 500[^]*version 0 has started[^]*--rollback/);
     const problems = () => first.kubectl('get', '--raw', '/shoal/v1/status');
@@ -136,6 +120,25 @@ const steps = {
     await deploy({ replicas: 3, site: { password: 'ada:new' } });
     await eventually('the new password', async () => (await statusOf(front, ['-u', 'ada:new'])) === '200');
     assert.is(await statusOf(front, login), '401');
+  },
+  async restarts() {
+    // A pod with a replicated volume is fenced if its peer is killed, and stays away for longer than its lease.
+    await deploy({ replicas: 3 });
+    await eventually('an open site', async () => (await statusOf(front)) === '200');
+    const { failed } = await underLoad('three restarts of the peer', async () => {
+      // The last absence is long enough for the others to give the node up.
+      for (const [signal, awayMs] of [
+        ['SIGTERM', 0],
+        ['SIGKILL', 0],
+        ['SIGTERM', 15_000],
+      ]) {
+        await first.stop(signal);
+        await sleep(awayMs);
+        await first.start();
+        await sleep(10_000);
+      }
+    });
+    assert.equal(failed, []);
   },
   async cut() {
     await deploy({ replicas: 3 });

@@ -3,6 +3,7 @@
 import { objectKey } from '../../ids.ts';
 import { healthRestartLimits } from '../../limits/health-restarts.ts';
 import { isReady, isReadyNode } from '../../objects/conditions.ts';
+import { shoalKey } from '../../objects/keys.ts';
 import { isActive } from '../../objects/kinds/pod-state.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
 import { finishOnSuccessAnnotation, isMarked } from '../../objects/records/projects/compose-annotations.ts';
@@ -23,7 +24,6 @@ import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { recordOf, replicatedClaimsOf } from '../volumes/replicated-volumes.ts';
 import { podsOfService, takesConnections } from '../projects/handovers.ts';
-import { servicePodsIn } from '../projects/project-runs.ts';
 
 const { waitMsMin, waitMsMax, forgiveMs } = healthRestartLimits;
 
@@ -60,12 +60,20 @@ export function restartObstacle(state: State, pod: Pod): string | null {
   if (stalled !== undefined) return `its volume ${stalled.metadata.name} holds up writes`;
   const unready = unreadyNeighbour(state, pod);
   if (unready !== undefined) return `${unready} is not ready`;
-  // A migration may hold locks that the check waits for.
-  const oneOff = servicePodsIn(state, pod.metadata.namespace ?? '').find(
-    (each) => controllerOf(each)?.kind === 'Job' && isActive(each),
-  );
-  if (oneOff !== undefined) return `${composeServiceOf(oneOff)} runs`;
+  const oneOff = list<Pod>(state, resources.pods, pod.metadata.namespace).find(isRunningOneOff);
+  if (oneOff !== undefined) return `the one-off ${oneOff.metadata.name} runs`;
   return hasRestartedReplica(state, pod) ? 'a replica that was restarted is not ready' : null;
+}
+
+/**
+ * A one-off service or `shoal compose run` may be a migration, whose locks the check waits for. A scheduled command
+ * doesn't count, because one that runs every minute would prevent every restart.
+ */
+function isRunningOneOff(pod: Pod): boolean {
+  if (!isActive(pod)) return false;
+  const owner = controllerOf(pod);
+  if (owner === null) return pod.metadata.labels?.[shoalKey('one-off')] === 'run';
+  return owner.kind === 'Job' && composeServiceOf(pod) !== undefined;
 }
 
 /** Another service of the project that is down. `depends_on` isn't asked, since many files leave it out. */

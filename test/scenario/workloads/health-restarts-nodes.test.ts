@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { failingCheckOf } from '../../../cluster/objects/records/projects/health-restarts.ts';
+import { restartObstacle } from '../../../cluster/state/applications/health-restarts.ts';
 import { clusterWithWorkers, core } from '../workers.ts';
 import { accepted, deploymentsPath, isReady } from '../world.ts';
 
@@ -62,6 +63,16 @@ test('a restarted peer obeys an order only once it has seen the check fail itsel
   scene.world.start(4);
   scene.until('a healthy web', () => isReady(web()), minute);
   assert.equal([web().metadata.uid, restarts()], [metadata.uid, 0]);
+});
+
+test('a command of `shoal compose run` holds the restart back', () => {
+  const { scene, web } = withHungService();
+  assert.is(restartObstacle(scene.state(), web()), null);
+  scene.create(`${core}/pods`, {
+    metadata: { name: 'migrate', labels: { 'shoal.dev/one-off': 'run' } },
+    spec: { containers: [{ name: 'run', image: 'shoal/app:1' }] },
+  });
+  assert.is(restartObstacle(scene.state(), web()), 'the one-off migrate runs');
 });
 
 test('nothing is restarted without a quorum, and the five minutes begin at its return', () => {

@@ -17,7 +17,6 @@ import { hasSwitched, phaseAfter } from './operation.ts';
 import type { Origin } from './origin.ts';
 import type { Manifest } from '../translate/context.ts';
 import { containersPath } from '../translate/deployed.ts';
-import { notesOf } from '../translate/deployed.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
 import type { ReleaseEvent } from '../../../../cluster/objects/records/projects/release-events.ts';
@@ -69,7 +68,7 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
   const { point, migrations } = deployment;
   const units = withoutSecrets(deployment.units);
   const isCurrent = point === undefined && deployment.awaitsPoint !== true && isSame(currentUnits(all), units);
-  if (isCurrent && (operation === undefined || current === undefined)) return withHealthRestartsOf(all, units);
+  if (isCurrent && (operation === undefined || current === undefined)) return all;
   const next: Omit<Operation, 'target'> = {
     kind: 'deploy',
     phase: phaseAfter(operation, 'deploy'),
@@ -80,8 +79,7 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
     stopped: operation?.stopped,
     workingHosts: operation?.workingHosts,
   };
-  if (isCurrent && current !== undefined)
-    return { ...withHealthRestartsOf(all, units), operation: { ...next, target: current } };
+  if (isCurrent && current !== undefined) return { ...all, operation: { ...next, target: current } };
 
   const left = withPoint(all, point);
   const attempt = operation?.kind === 'deploy' ? releaseAt(all, operation.target) : undefined;
@@ -95,13 +93,6 @@ export function deploymentBegun(all: Releases, deployment: Deployment): Releases
   }
   const added = withRelease(left, units, { ...deployment.origin, startedAt: deployment.now, migrations });
   return { ...added, operation: { ...next, target: added.lastNumber } };
-}
-
-/** Turning restarts for a failing check on or off makes no release, but a rollback to this one must not undo it. */
-function withHealthRestartsOf(all: Releases, units: readonly Unit[]): Releases {
-  const restarted = (some: readonly Unit[]): string[] =>
-    some.flatMap(({ name, workload }) => (notesOf(workload)?.restartsUnhealthy ? name : [])).sort();
-  return sameContent(restarted(currentUnits(all)), restarted(units)) ? all : changed(all, all.current, { units });
 }
 
 /** The services that were deployed alone, and that the next attempt neither changes nor migrates. */
