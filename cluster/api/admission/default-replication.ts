@@ -4,11 +4,8 @@ import { withAt } from '../../objects/fields.ts';
 import { isReplicatedVolume, replicatedClassName } from '../../objects/kinds/replicated-class.ts';
 import { classKey, classNameOf, isReservedFor, storage, volumeKey } from '../../objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
-import { owningPeer } from '../../objects/network/node-network.ts';
-import { resources } from '../../objects/objects.ts';
-import type { Node } from '../../objects/types.ts';
 import { supports } from '../../state/level.ts';
-import { workerNamed } from '../../state/nodes/workers.ts';
+import { hasThreeVoters } from '../../state/nodes/servers.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import {
@@ -16,7 +13,6 @@ import {
   asReplicatedClaim,
   replicationAnnotation,
   takesAnyVolume,
-  votersToReplicate,
 } from '../../state/volumes/default-replication.ts';
 import { deletedVolumeNamed } from '../../state/volumes/deleted-volumes.ts';
 
@@ -29,8 +25,7 @@ export function withReplicationOpen(state: State, claim: PersistentVolumeClaim):
     const isReplicated = isReplicatedVolume(volume) && classNameOf(volume) === replicatedClassName;
     return isReplicated ? asReplicatedClaim(claim) : claim;
   }
-  if (!takesAnyVolume(claim) || !supports(state, 'default-replication') || memberCount(state) < votersToReplicate)
-    return claim;
+  if (!takesAnyVolume(claim) || !supports(state, 'default-replication') || !hasThreeVoters(state)) return claim;
   return withAt(claim, 'metadata.annotations', { ...claim.metadata.annotations, [replicationAnnotation]: 'undecided' });
 }
 
@@ -40,9 +35,3 @@ function volumeMeantFor(state: State, claim: PersistentVolumeClaim): PersistentV
   if (name) return get<PersistentVolume>(state, volumeKey(name)) ?? deletedVolumeNamed(state, name)?.volume ?? null;
   return list<PersistentVolume>(state, storage.volumes).find((volume) => isReservedFor(volume, claim)) ?? null;
 }
-
-/** The state doesn't say who votes, but any three members do. */
-const memberCount = (state: State): number =>
-  list<Node>(state, resources.nodes).filter(
-    (node) => owningPeer(node) !== null && workerNamed(state, node.metadata.name) === null,
-  ).length;

@@ -145,6 +145,13 @@ test('with fewer than three voters a claim is local, and no node is asked', () =
   }
 });
 
+test('two servers and a witness are enough', () => {
+  const scene = cluster({ plan: { witnessPeer: 3 } });
+  install(scene, 'data');
+  assert.equal(outcome(scene, 1), { data: 'replicated' });
+  expectFailover(scene, 1);
+});
+
 test('a quota on the class keeps a claim local', () => {
   const scene = cluster();
   const hard = { 'replicated.storageclass.storage.k8s.io/requests.storage': '1Gi' };
