@@ -9,6 +9,11 @@ export const probeLimits = {
   headerBytesMax: 10 * 1024 * 1024,
   /** Header fields in an HTTP/2 response. Far more than any server sends; Node's default is 128. */
   headerFieldsMax: 10_000,
+  /**
+   * For this long after a claim was replicated by default, a probe that has never passed kills nothing. A database sets
+   * itself up several times more slowly there than its chart expects, and doesn't recover if that is interrupted.
+   */
+  volumeSetUpMs: 600_000,
   /** Redirects that an HTTP probe follows, as in Kubernetes. */
   redirectsMax: 10,
   /** How long past its timeout the kubelet waits for a probe's result. Covers a slow container runtime. */

@@ -3,6 +3,7 @@
 // Inputs are handled one at a time. Each first updates the facts; then the container machines and the pod
 // machine re-check their guards, and the status is reported.
 
+import { defaultVolumeAgeMs } from '../../../cluster/state/volumes/default-replication.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSpec, RuntimeCall } from '../../../cluster/ports.ts';
@@ -240,6 +241,7 @@ function dependencies(
     },
     clock: { ...clock, setTimeout: (fn, ms, pace) => clock.setTimeout(() => handle(fn), ms, pace) },
     probe: (request, done) => probe(services, request, (result) => handle(() => done(result))),
+    defaultVolumeAgeMs: () => defaultVolumeAgeMs(services.state(), facts.pod, services.wallMs()),
     probed: (run) => countProbe(facts.probes ??= [], run),
     event(level, reason, message, container) {
       const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);

@@ -32,5 +32,7 @@ export interface PodDependencies {
   cancelCreations?(): void;
   /** Both are idempotent. `facts.volumes` shows their progress. */
   mountVolumes(): void;
+  /** The age of the pod's youngest volume that was replicated by default. Infinite if it has none. */
+  defaultVolumeAgeMs?(): number;
   unmountVolumes(): void;
 }

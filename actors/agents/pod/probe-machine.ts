@@ -36,6 +36,7 @@ export interface ProbeContext extends ProbeInput {
   /** Consecutive results. One of the two is always 0. */
   readonly successes: number;
   readonly failures: number;
+  readonly hasSucceeded: boolean;
   readonly probedAtMs: number;
   /** Of the last failure. */
   readonly output: string;
@@ -67,12 +68,18 @@ export const probeMachine = setup({
   guards: {
     hasPassed: ({ context }) => context.successes === (context.probe.successThreshold || 1),
     keepsPassing: ({ context }) => context.successes > (context.probe.successThreshold || 1),
+    isSettingUp: ({ context }) => isSettingUp(context),
     hasFailed: ({ context }) => context.failures === (context.probe.failureThreshold || 3),
   },
   delays: { initialDelay: ({ context }) => initialDelayMs(context), period: ({ context }) => restOfPeriodMs(context) },
   actions: {
     noteTime: assign({ probedAtMs: ({ context }) => context.deps.time().nowMs }),
-    countSuccess: assign(({ context }) => ({ successes: context.successes + 1, failures: 0, eager: false })),
+    countSuccess: assign(({ context }) => ({
+      successes: context.successes + 1,
+      failures: 0,
+      eager: false,
+      hasSucceeded: true,
+    })),
     countFailure: assign(({ context, event }) => ({
       successes: 0,
       failures: context.failures + 1,
@@ -107,6 +114,7 @@ export const probeMachine = setup({
     ...input,
     successes: 0,
     failures: 0,
+    hasSucceeded: false,
     probedAtMs: 0,
     output: '',
     isPassing: !input.eager,
@@ -129,7 +137,10 @@ export const probeMachine = setup({
       },
       on: {
         'handler.success': { target: 'judging', actions: ['record', 'countSuccess', 'reportWarning'] },
-        'handler.failure': { target: 'judging', actions: ['record', 'countFailure', 'warn'] },
+        'handler.failure': [
+          { guard: 'isSettingUp', target: 'waiting', actions: ['record', 'warn'] },
+          { target: 'judging', actions: ['record', 'countFailure', 'warn'] },
+        ],
         'handler.unknown': { target: 'waiting', actions: ['record', 'warn'] },
       },
     },
@@ -154,6 +165,13 @@ function initialDelayMs(context: ProbeContext): number {
   const { kind, probe } = context;
   const delayMs = (probe.initialDelaySeconds ?? 0) * 1000 || (kind === 'readiness' ? 0 : periodMs(context));
   return Math.max(0, delayMs - ageMs(context));
+}
+
+/** Whether the container may still be filling a new volume, which is slower than the probe's author expected. */
+function isSettingUp(context: ProbeContext): boolean {
+  if (context.kind === 'readiness' || context.hasSucceeded) return false;
+  // The container's own age bounds the wait on a node whose clock is behind the leader's.
+  return Math.max(context.deps.defaultVolumeAgeMs?.() ?? Infinity, ageMs(context)) < probeLimits.volumeSetUpMs;
 }
 
 const ageMs = ({ deps, name }: ProbeInput): number =>

@@ -8,11 +8,20 @@ import { at, listAt, numberAt, textAt } from '../../objects/fields.ts';
 import { shoalKey } from '../../objects/keys.ts';
 import { isBuiltIn } from '../../objects/kinds/applications.ts';
 import { singleCopyAnnotation } from '../../objects/kinds/local-data.ts';
-import { replicatedClassName, replicatedProvisioner } from '../../objects/kinds/replicated-class.ts';
-import { ephemeralClaimName, localProvisioner } from '../../objects/kinds/storage.ts';
+import {
+  autoGrowAnnotation,
+  replicatedClassName,
+  replicatedProvisioner,
+} from '../../objects/kinds/replicated-class.ts';
+import { ephemeralClaimName, localProvisioner, volumeKey } from '../../objects/kinds/storage.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../objects/kinds/storage.ts';
 import type { KubeObject, Pod } from '../../objects/types.ts';
 import { bytesText } from '../../objects/values/amounts.ts';
+import { isOfProject } from '../../objects/records/projects/project-runs.ts';
+import { parseTime } from '../../objects/values/time.ts';
+import { get } from '../query.ts';
+import type { State } from '../state.ts';
+import { replicatedClaimsOf } from './replicated-volumes.ts';
 import { hasSpareRoom } from './spare-room.ts';
 
 /** On a claim that named no class: `undecided`, or the `Obstacle` that kept it local. */
@@ -74,6 +83,15 @@ export function needsNoCopies(claim: PersistentVolumeClaim, pod: Pod, set: KubeO
 /** Whether a custom resource owns it. */
 const isOperated = ({ metadata }: KubeObject): boolean =>
   metadata.ownerReferences?.some((owner) => owner.apiVersion !== 'v1' && !isBuiltIn(owner)) === true;
+
+/** The age of the pod's youngest volume that was replicated by default. A compose deployment makes its own allowance. */
+export function defaultVolumeAgeMs(state: State, pod: Pod, nowWallMs: number): number {
+  const agesMs = replicatedClaimsOf(state, pod)
+    .filter((claim) => claim.metadata.annotations?.[autoGrowAnnotation] === 'true' && !isOfProject(claim))
+    .map(({ spec }) => get(state, volumeKey(spec.volumeName ?? ''))?.metadata.creationTimestamp)
+    .map((created) => nowWallMs - (parseTime(created) ?? -Infinity));
+  return Math.min(...agesMs);
+}
 
 /** A server that may get copies. */
 export interface CopyHolder {

@@ -145,6 +145,26 @@ test('with fewer than three voters a claim is local, and no node is asked', () =
   }
 });
 
+test("a liveness probe doesn't interrupt the first start on a volume that was replicated by default", () => {
+  const scene = cluster();
+  for (const [name, storageClassName] of [['chart'], ['chosen', 'local']]) {
+    create(scene, claims, { metadata: { name }, spec: classless('1Gi', { storageClassName }) });
+    const spec = workloadNamed(name, mounting(name));
+    const env = Object.entries({ SIM_SERVES_AFTER_MS: '8000', SIM_HANGS_AFTER_MS: '15000' });
+    Object.assign(spec.template.spec.containers[0], {
+      env: env.map(([key, value]) => ({ name: key, value })),
+      livenessProbe: { httpGet: { port: 80 }, periodSeconds: 1, failureThreshold: 2 },
+    });
+    create(scene, deploymentsPath, { metadata: { name }, spec });
+  }
+  const restartsOf = (app) =>
+    scene.pods().find(({ metadata }) => metadata.labels.app === app).status.containerStatuses[0].restartCount;
+  outcome(scene, 2);
+  scene.pass(10_000);
+  assert.equal([restartsOf('chart'), restartsOf('chosen') > 0], [0, true]);
+  scene.until('a restart once it has passed and then hangs', () => restartsOf('chart') === 1, 20_000);
+});
+
 test('two servers and a witness are enough', () => {
   const scene = cluster({ plan: { witnessPeer: 3 } });
   install(scene, 'data');
