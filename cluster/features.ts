@@ -33,6 +33,10 @@ export const features = {
     level: 12,
     help: 'A [lone worker](deploying.md#lone-workers) of a compose project never runs twice.',
   },
+  'mounted-growth': {
+    level: 12,
+    help: 'Replicated volumes [grow while they are mounted](../guides/replicated-volumes.md#growing-a-volume), and some by themselves.',
+  },
   'private-ports': {
     level: 12,
     help: '[Published ports that admit only private networks](deploying.md#who-may-connect), and load balancers without node ports.',

@@ -2,6 +2,7 @@
 // whichever node runs its pod: a restore never writes into a directory that the old cluster has left on a host.
 
 import type { ObjectKey } from '../ids.ts';
+import { withAt } from '../objects/fields.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import { keepingOf } from '../objects/kinds/kept-volumes.ts';
 import type { Birth } from '../objects/objects.ts';
@@ -10,6 +11,7 @@ import {
   claimKey,
   classKey,
   classNameOf,
+  heldSize,
   localVolumeOf,
   selectedNodeAnnotation,
   storage,
@@ -116,7 +118,7 @@ function renewedClaim(saved: State, claim: PersistentVolumeClaim, birth: Birth):
   return {
     ...claim,
     metadata: { ...metadata, uid: birth.uid, annotations: ownAnnotations(claim) },
-    spec,
+    spec: withAt(spec, 'resources.requests.storage', heldSize(claim)),
     status: { phase: 'Pending' },
   };
 }

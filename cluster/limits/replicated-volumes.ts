@@ -13,6 +13,25 @@ export const replicatedLimits = {
   sizeBytesMin: 16 * mebibyte,
   /** Sizes are rounded up to this, so that the engine's ranges divide them. */
   sizeStepBytes: mebibyte,
+  /** A file system is filling once it has used this share of its space or its inodes. */
+  fillingShare: 0.8,
+  /** From this share on, it is also filling if its present rate would fill it within this time. Growing takes seconds. */
+  fillingFastShare: 1 / 3,
+  fillingFastMs: 20_000,
+  /** The shortest time over which that rate is measured. */
+  fillRateMsMin: 500,
+  /** It counts as filling for at least this long, so that bursts don't flood the log. */
+  fillingMsMin: 10_000,
+  /** A volume that grows by itself doubles, or takes what room there is if that adds this share. */
+  growthShareMin: 0.1,
+  /**
+   * It leaves each disk this share of its new size, and this much, beyond what no copy may take. So the largest volume
+   * stops first, and smaller ones can still grow.
+   */
+  growthSpareShare: 0.25,
+  growthSpareBytesMin: 1024 * mebibyte,
+  /** If a copy hasn't reserved the space to grow by then, all give theirs back, and the size is chosen again. */
+  reserveTimeoutMs: 30_000,
   /** An absent node keeps its copy for this long, which covers a reboot. Then the copy is rebuilt elsewhere. */
   rebuildAfterMs: 300_000,
   /** The speed of a background resync: about a third of a gigabit link. */

@@ -91,6 +91,11 @@ export type StoreCall =
        */
       readonly forOlderWriters?: boolean;
     }
+  /**
+   * Reserves the space for the copy to grow to `sizeBytes`, in place of any earlier reservation. The copy keeps its
+   * length and its contents. Fails, and reserves nothing, unless that much is free for copies.
+   */
+  | { readonly call: 'reserve'; readonly sizeBytes: number }
   /** Starts to track all writes from now on, unless the mark exists. Stores `serial` durably as `lastSerial`. */
   | { readonly call: 'mark'; readonly mark: string; readonly serial?: number }
   | { readonly call: 'unmark'; readonly marks: readonly string[] }
@@ -296,9 +301,15 @@ export type WriterCall =
 export type DeviceCall =
   /**
    * Creates the block device on the running writer. Fails while there is a front of another attachment. Its reads wait
-   * for no store but a writer's first, if the running writer and the node's QEMU allow that.
+   * for no store but a writer's first, if the running writer and the node's QEMU allow that. Without `canGrow`, the
+   * device refuses `grow`, and release 0.11.0 can adopt it.
    */
-  | { readonly call: 'start-front'; readonly attachment: string; readonly writeThrough?: boolean }
+  | {
+      readonly call: 'start-front';
+      readonly attachment: string;
+      readonly writeThrough?: boolean;
+      readonly canGrow?: boolean;
+    }
   /** Makes a file system and flushes it. Does nothing if the device has one, and fails if it can't tell. */
   | { readonly call: 'format'; readonly layout?: FilesystemLayout }
   /**
@@ -313,6 +324,11 @@ export type DeviceCall =
       /** Journals only metadata. That is faster, but a crash can leave zeros at the end of a file. */
       readonly skipsDataJournal?: boolean;
     }
+  /**
+   * Durably grows the block device and its mounted file system to the size of the running writer's stores. Programs see
+   * only a pause. Fails as `refused` if the kernel can't do that, and the file system then works as before.
+   */
+  | { readonly call: 'grow'; readonly sizeBytes: number }
   /** Turns write barriers back on: after the reply, the file system's flushes reach the stores. Needs a running writer. */
   | { readonly call: 'restore-barriers' }
   /** Writes out and flushes the file system, if one is mounted. */
@@ -406,6 +422,8 @@ export interface FrontStatus {
   readonly isDamaged?: boolean;
   /** The file system is mounted without a write-back daemon: the daemon has died, or an older release made the mount. */
   readonly lacksWriteBack?: boolean;
+  /** Of the mounted file system. */
+  readonly use?: VolumeUse;
   /** Reads wait for no store but the writer's first. */
   readonly readsLocally?: boolean;
   /**
@@ -443,7 +461,7 @@ export interface StorageFailure {
   /** Shown to users, so it never holds a key. */
   readonly message: string;
   /** `source`: a transfer could not read the local copy. */
-  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged' | 'unreadable' | 'doubtful';
+  readonly reason?: 'missing' | 'busy' | 'source' | 'aborted' | 'damaged' | 'unreadable' | 'doubtful' | 'refused';
   /** With the reason `doubtful`. */
   readonly mismatch?: Mismatch;
   /** With the reason `unreadable`: the blocks of the local copy. */

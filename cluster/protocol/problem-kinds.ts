@@ -818,7 +818,7 @@ export const problemKinds = {
     headline: 'The claim % is nearly full',
     rest: more.volumes,
     meaning: 'A claim has used over 90% of its space or its inodes.',
-    fix: 'Delete some of its data, or expand it. Restart the pods of a replicated claim after expanding it.',
+    fix: 'Delete some of its data, or expand it. The events of a replicated claim say why it has not grown.',
     page: 'guides/storage.md',
   },
   VolumeOverCapacity: {

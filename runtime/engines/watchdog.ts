@@ -25,8 +25,8 @@ export interface WatchdogOptions {
   readonly runtimeDir: string;
   /** The PeerId. */
   readonly owner: string;
-  /** The file that names the front of a replicated volume. */
-  frontRecord?(handle: string): string;
+  /** The files that name the fronts of a replicated volume. */
+  frontRecords?(handle: string): readonly string[];
   /** The clock that orders refer to. */
   nowMs(): number;
   deliver(event: HostEvent<'watchdog'>): void;
@@ -62,7 +62,7 @@ export function createWatchdog(options: WatchdogOptions): WatchdogPort & { close
     const known = readRecord(dir, podUid);
     if (known === null) removeOldRecords(dir);
     const deadlineMs = (renewed ? Math.max : Math.min)(known?.deadlineMs ?? orderedMs, orderedMs);
-    const fronts = volumes.flatMap((handle) => options.frontRecord?.(handle) ?? []);
+    const fronts = volumes.flatMap((handle) => options.frontRecords?.(handle) ?? []);
     const ids = bounded([...new Set([...(known?.ids ?? []), ...sandboxes, ...containers])], processDir);
     // Delete the `ID.killed` files of containers that are about to start: the process runtime may reuse a container's
     // id.

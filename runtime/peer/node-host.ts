@@ -27,7 +27,7 @@ import { createPaths } from '../network/paths.ts';
 import { passBridgeThroughNetfilter } from '../network/podnetwork/bridge-netfilter.ts';
 import { createCsi } from '../storage/csi.ts';
 import { createReplicatedStorage } from '../storage/replicated.ts';
-import { frontRecord } from '../storage/replicated/paths.ts';
+import { frontRecords } from '../storage/replicated/paths.ts';
 import { createVolumeTasks } from '../storage/tasks.ts';
 import { createUsageHistory } from '../storage/usage-history.ts';
 import { createRoom } from '../storage/deleted-room.ts';
@@ -131,7 +131,7 @@ export async function openNodeHost({
     owner: peerId,
     nowMs: clock.nowMs,
     deliver,
-    frontRecord: (volume) => frontRecord(dir, volume),
+    frontRecords: (volume) => frontRecords(dir, volume),
   });
   const stopCommand = [process.execPath, stopVolumesProgram, resolve(dir), watchdogDir(join(dir, 'runtime'), peerId)];
   const replicatedStorage = createReplicatedStorage({

@@ -21,7 +21,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { mountImageScript } from '../../runtime/storage/loop-mount.ts';
 import { createReplicatedStorage, stopReplicatedVolumes } from '../../runtime/storage/replicated.ts';
-import { frontRecord, runDirectory, volumePaths } from '../../runtime/storage/replicated/paths.ts';
+import { frontRecords, runDirectory, volumePaths } from '../../runtime/storage/replicated/paths.ts';
 import { engineProblem } from '../../runtime/storage/replicated/tools.ts';
 import { SnapshotInterrupted, takeLiveSnapshot } from '../../runtime/storage/tasks/live-snapshot.ts';
 import { until } from '../e2e/cluster.ts';
@@ -263,7 +263,7 @@ step('while a volume is blocked, its node still mounts another volume and the im
   const { address } = (await other('status')).status.store;
   await other('start-writer', { epoch: 1, key, stores: [{ node: 'a', address, export: 'e1' }] });
   await fence(nodes);
-  const { device } = JSON.parse(readFileSync(frontRecord(a.dir, volume), 'utf8'));
+  const { device } = JSON.parse(readFileSync(frontRecords(a.dir, volume)[0], 'utf8'));
   // It is a pending read that makes `mount -o loop` hang.
   const blocked = run('qemu-io', ['-r', '-U', '-f', 'raw', '--nocache', '-c', 'read 48M 1M', `/dev/${device}`]);
   let isMounted = false;
@@ -328,7 +328,7 @@ step('a store that stops answering holds writes and transfers, but no status', a
 step('a killed front fails for good, and marks find what a returning copy lacks', async () => {
   const [a, , c] = nodes,
     path = await pathOn(a, '');
-  process.kill(pidIn(frontRecord(a.dir, volume)), 'SIGKILL');
+  process.kill(pidIn(frontRecords(a.dir, volume)[0]), 'SIGKILL');
   await until('the failure', async () => (await a.status()).front.failure, patienceMs);
   await a.must('detach', { force: true });
   await a.must('stop-writer');

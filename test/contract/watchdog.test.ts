@@ -33,7 +33,7 @@ function withGuardedPod(runtime, body) {
       owner,
       nowMs: () => 0,
       deliver: ({ event }) => replies.emit('reply', event),
-      frontRecord: (handle) => join(client.dir, handle),
+      frontRecords: (handle) => [join(client.dir, 'absent'), join(client.dir, handle)],
     });
     async function guard(order) {
       port.guard('op', { podUid: 'pod', deadlineMs: hourMs, renewed: true, sandboxes: [], containers: [], ...order });

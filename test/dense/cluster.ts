@@ -227,6 +227,7 @@ export function createCluster({ shape, random, hashMs, pauseMsMax, latePercent }
     isCopyingPoint: () => cluster.copyingPoints > 0,
     wallMs: nowMs(),
     requestedBytes: cluster.requestedBytes,
+    growsMounted: true,
     isDeleted: false,
     users: cluster.pod === null ? [] : [cluster.pod],
     selectedNode: 'a',

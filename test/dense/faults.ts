@@ -140,9 +140,14 @@ export const ordinaryFaults: Readonly<Record<string, Fault>> = {
   paused: ofEngine('paused'),
   isolated: ofEngine('isolated'),
   compare: ({ cluster }) => compare(cluster),
+  /** Every third time, the kernels refuse to grow it while it is mounted, and its pod restarts. */
   grow(stage) {
-    stage.cluster.requestedBytes += firstSizeBytes;
-    stopPod(stage);
+    const { cluster } = stage;
+    cluster.requestedBytes += firstSizeBytes;
+    const isRefused = (cluster.requestedBytes / firstSizeBytes) % 3 === 0;
+    for (const { engine } of cluster.hosts) engine.growthRefusal = isRefused ? 'the kernel refuses' : null;
+    if (isRefused) stopPod(stage);
+    cluster.reconcile();
   },
   /** A restore point reads a copy that the status calls good, and delays growth while it is copied. */
   snapshot(stage, host) {

@@ -137,8 +137,10 @@ function heal(stage: Stage): void {
   const hasLostSuperblock = (): boolean => oracle.losses > 0 && filesOf(inSyncSet(cluster.record))[0]?.blocks[0] === 0;
   const takesWrites = (): boolean => oracle.syncedMs > calmMs || hasLostSuperblock();
   expectWithOwner(stage, 'writes-resume', 'a write', takesWrites);
-  if (cluster.requestedBytes > cluster.record.sizeBytes) stopPod(stage);
+  for (const { engine } of cluster.hosts) engine.growthRefusal = null;
+  if (cluster.record.attachment?.report?.growthRefusal !== undefined) stopPod(stage);
   const isGrown = (): boolean =>
+    (cluster.record.formattedBytes === cluster.requestedBytes || hasLostSuperblock()) &&
     filesOf(cluster.record.copies).every((file) => file.sizeBytes === cluster.requestedBytes);
   const isSettled = (): boolean => isHealthy(cluster) && !isComparing(cluster.record);
   expectWithOwner(stage, 'copies-heal', 'all copies', () => isSettled() && isGrown());

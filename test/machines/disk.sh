@@ -9,7 +9,7 @@ modules=${2-} out=$PWD root=$PWD/root
 system=systemd-sysv,systemd-resolved,libpam-systemd,dbus,udev,kmod,openssh-server,sudo,iproute2,nftables,procps,e2fsprogs
 # A slow guest would take minutes to unpack these.
 large=docker.io,docker-cli,apparmor,iptables,qemu-system-common,qemu-utils,restic,needrestart,ufw
-export offered='conntrack wireguard-tools iputils-arping libatomic1 qemu-utils'
+export offered='conntrack dmsetup wireguard-tools iputils-arping libatomic1 qemu-utils'
 
 cat >download.sh <<'END'
 export APT_CONFIG=$MMDEBSTRAP_APT_CONFIG

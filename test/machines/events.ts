@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Pod } from '../../cluster/objects/types.ts';
 import { until } from '../until.ts';
+import { growthEvents } from './growth.ts';
 import { patienceMs } from './guest.ts';
 import type { Guest } from './guest.ts';
 import type { Stage } from './stage.ts';
@@ -112,7 +113,7 @@ export const events: Readonly<Record<string, Event>> = {
     allows: 'kill',
     async happen(guest, { type }) {
       const data = await guest.run(
-        `findmnt -nro TARGET,SOURCE | awk '$2 ~ "^/dev/nbd[0-9]+$" { print $1 "/data"; exit }'`,
+        `findmnt -nro TARGET,SOURCE | awk '$2 ~ "^/dev/(mapper/shoal-|dm-)" { print $1 "/data"; exit }'`,
       );
       // The new image is still in the page cache, unless Shoal has flushed it.
       await type('date >>ledger; shoal deploy --yes');
@@ -123,6 +124,7 @@ export const events: Readonly<Record<string, Event>> = {
       assert.equal(await until('the appended file', read, patienceMs), 'first second');
     },
   },
+  ...growthEvents,
 };
 
 /**

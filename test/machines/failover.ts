@@ -38,10 +38,10 @@ export async function failOver({ guests, laptop, type, useRelease }: Stage, rele
     assert.match(await spare.run(`exec 3<>/dev/tcp/${podIp}/8080; echo >&3; cat <&3`), /"rows"/);
   });
   await step(`cut the power of ${home.name}`, async () => {
-    await home.run('grep ^/dev/nbd /proc/mounts');
+    await home.run('cat /sys/block/nbd*/pid; grep /attachments/ /proc/mounts');
     await home.cutPower();
     const tally = await visitor.tally();
-    await spare.run('grep ^/dev/nbd /proc/mounts');
+    await spare.run('cat /sys/block/nbd*/pid; grep /attachments/ /proc/mounts');
     return describe(tally);
   });
   visitor.stop();

@@ -17,7 +17,7 @@ ps -eo comm | grep -E 'qemu|shoal|shim' || :
 docker ps -aq
 { ip -br link; nft list tables; iptables -S; cat /proc/mounts; } | grep shoal || :
 systemctl list-units --no-legend 'shoal*.service' 'shoal*.scope'
-ls -d /etc/shoal /var/lib/shoal /{etc,run}/systemd/system/shoal*.service /etc/needrestart/conf.d/shoal* /sys/block/nbd*/pid || :`;
+ls -d /etc/shoal /var/lib/shoal /{etc,run}/systemd/system/shoal*.service /etc/needrestart/conf.d/shoal* /sys/block/nbd*/pid /sys/block/dm-* || :`;
 
 /** With a `previous` release, the machine first has a short life that starts on that one. */
 export async function live(stage: Stage, names: readonly string[], release: string, previous?: string): Promise<void> {
@@ -31,7 +31,7 @@ export async function live(stage: Stage, names: readonly string[], release: stri
     const visitor = startVisitor(stage.laptop, guest.ip);
     await step('deploy', async () => {
       await stage.type('shoal deploy --yes');
-      await guest.run('grep ^/dev/nbd /proc/mounts');
+      await guest.run('cat /sys/block/nbd*/pid; grep /attachments/ /proc/mounts');
       return describe(await visitor.tally());
     });
     return visitor;

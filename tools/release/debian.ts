@@ -71,7 +71,7 @@ Installed-Size: ${kibibytes}
 Section: admin
 Priority: optional
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, libgcc-s1, init-system-helpers, conntrack, iproute2, iptables, nftables, wireguard-tools
-Recommends: docker.io | docker-ce | containerd | containerd.io, iputils-arping, wireguard-go
+Recommends: docker.io | docker-ce | containerd | containerd.io, dmsetup, iputils-arping, wireguard-go
 Suggests: containernetworking-plugins, e2fsprogs, qemu-system-common, qemu-utils, restic
 Description: Kubernetes without a master
  Every machine runs the same peer, and any of them may die. Unmodified kubectl,

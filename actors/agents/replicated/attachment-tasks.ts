@@ -236,7 +236,12 @@ function deviceTasks(
   if (writer === null || front?.path) return [];
   if (front === null) {
     const writeThrough = writesThrough(attachment);
-    return step({ call: 'start-front', attachment: attachment.id, writeThrough });
+    return step({
+      call: 'start-front',
+      attachment: attachment.id,
+      writeThrough,
+      ...(attachment.canGrow && { canGrow: true }),
+    });
   }
   const check = { isForced: Boolean(record.damage), repair: record.repair ?? null };
   if (record.formattedBytes > 0) {

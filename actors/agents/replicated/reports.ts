@@ -18,6 +18,7 @@ import type {
 } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { awaitsLostBlock } from '../../../cluster/objects/records/volumes/unreadable-blocks.ts';
 import type { StoreStatus } from '../../../cluster/ports/replicated-storage.ts';
+import { growthReport, reservedBytesOf } from './growth-tasks.ts';
 import { isPrepared, neededMarks } from './store-tasks.ts';
 import { attachmentHere } from './view.ts';
 import type { Memory, View } from './view.ts';
@@ -91,6 +92,7 @@ function copyReport(view: View, record: VolumeRecord, copy: Copy): CopyReport | 
     ...silentField(view, record, copy.report?.silent),
     ...(record.repairsBlocks && store && failsReads(record, store, view.memory) && { hasReadError: true }),
     ...(scan?.copy === copy.id && { scan: { id: scan.id, unreadable: scan.unreadable } }),
+    ...(reservedBytesOf(view) > 0 && { reservedBytes: reservedBytesOf(view) }),
     ...(saved && saved.name === copy.toSave?.name && { saved }),
   };
 }
@@ -142,6 +144,7 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     ...(roundTripUs !== undefined && { roundTripUs }),
     ...(front?.writeThroughProblem && { writeThroughProblem: front.writeThroughProblem }),
     ...(isStalled(view) && { isStalled: true }),
+    ...growthReport(record, device, view.nowMs),
     ...(device.isDamaged === true && { isDamaged: true }),
     ...silentField(view, record, known?.silent),
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),

@@ -6,6 +6,7 @@ import type { VolumeRecord } from '../../../cluster/objects/records/volumes/repl
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import { attachmentTasks, withObservations } from './attachment-tasks.ts';
+import { growthTasks, withFillObserved } from './growth-tasks.ts';
 import { primaryTasks } from './primary-tasks.ts';
 import { withoutOutdated, withOwnReports } from './reports.ts';
 import { saveTasks } from './save-tasks.ts';
@@ -36,7 +37,8 @@ export interface Decision {
 export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | null {
   const { node, record, nowMs } = seen;
   const observed = withObservations({ ...seen, memory: withoutOutdated(agenda.memory, record) });
-  const checked = withWriteObservations({ ...seen, memory: observed });
+  const measured = withFillObserved({ ...seen, memory: observed });
+  const checked = withWriteObservations({ ...seen, memory: measured });
   const memory = withRefreshTime(withSlowCopies({ ...seen, memory: checked }), nowMs);
   const view = { ...seen, memory };
   const tasks = [
@@ -46,6 +48,7 @@ export function review(agenda: Agenda, seen: Omit<View, 'memory'>): Decision | n
     ...tableTasks(view),
     ...primaryTasks(view),
     ...attachmentTasks(view),
+    ...growthTasks(view),
     ...writeCheckTasks(view),
     ...flushProbeTasks(view),
   ];

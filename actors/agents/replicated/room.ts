@@ -20,7 +20,7 @@ export function makeRoomFor(
   callEngine(services, { call: 'list-copies' }, (reply) => {
     const files = reply.ok ? (reply.files ?? []) : [];
     const present = files.find(({ volume, id }) => volume === record.metadata.name && id === copy);
-    const bytes = record.sizeBytes - (present?.sizeBytes ?? 0);
+    const bytes = (command.call === 'reserve' ? command.sizeBytes : record.sizeBytes) - (present?.sizeBytes ?? 0);
     if (reply.ok && bytes > 0) room.makeRoom(bytes, done);
     else done();
   });
@@ -30,6 +30,8 @@ export function makeRoomFor(
 function allocatedCopy(record: VolumeRecord, command: VolumeCommand, node: string): string | undefined {
   if (command.call === 'open-store') return command.create ? command.copy : undefined;
   if (command.call === 'mount') return command.check?.repair ?? undefined;
+  const copy = record.copies.find((each) => each.node === node);
+  if (command.call === 'reserve') return copy?.id;
   if (command.call !== 'serve' || record.formattedBytes >= record.sizeBytes) return undefined;
-  return record.copies.find((copy) => copy.node === node)?.id;
+  return copy?.report?.reservedBytes === record.sizeBytes ? undefined : copy?.id;
 }

@@ -59,6 +59,8 @@ export interface Memory {
   readonly scan?: (Scan & { readonly copy: string }) | undefined;
   readonly scanAgainMs?: number;
   readonly saved?: SaveReport;
+  /** The size to which the copy with this id has the space to grow. */
+  readonly reserved?: { readonly copy: string; readonly bytes: number } | undefined;
   /** When the table of hashes is refreshed next, and the id of the comparison before its last refresh. */
   readonly refreshAtMs?: number | undefined;
   readonly refreshedAfter?: string | undefined;
@@ -79,7 +81,10 @@ export interface Memory {
   readonly device: DeviceMemory;
 }
 
-export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message' | 'isDamaged'> {
+export interface DeviceMemory extends Pick<
+  AttachmentReport,
+  'state' | 'message' | 'isDamaged' | 'grownBytes' | 'growthRefusal'
+> {
   readonly attachment: string;
   /** The pods that had this attachment last, even if they are gone. */
   readonly pods: readonly string[];
@@ -91,6 +96,13 @@ export interface DeviceMemory extends Pick<AttachmentReport, 'state' | 'message'
   readonly deadlineMs?: number;
   readonly cleanEpoch?: number | undefined;
   readonly roundTripUs?: number;
+  /** The last reading of the file system, which had `sizeBytes` then. */
+  readonly fill?: {
+    readonly sizeBytes: number;
+    readonly usedBytes: number;
+    readonly atMs: number;
+    readonly fillingUntilMs: number;
+  };
 }
 
 /** Tasks with different keys run side by side. */
@@ -151,7 +163,8 @@ export const emptyMemory: Memory = {
  * reported. Their writes may still be on their way, so none is begun again under the same name.
  */
 export function inheritedMemory(record: VolumeRecord, node: string): Memory {
-  const own = copyOn(record, node)?.report,
+  const copy = copyOn(record, node);
+  const own = copy?.report,
     attachment = attachmentHere({ record, node }),
     seen = attachment?.report;
   const transfers =
@@ -169,6 +182,7 @@ export function inheritedMemory(record: VolumeRecord, node: string): Memory {
   return {
     ...emptyMemory,
     transfers,
+    ...(copy && own?.reservedBytes && { reserved: { copy: copy.id, bytes: own.reservedBytes } }),
     published: own?.serving ?? null,
     hashed: own?.hashed ?? null,
     compared: own?.compared ?? [],

@@ -63,7 +63,7 @@ function startVolume(
       function ended(reply: StorageReply): void {
         if (!reply.ok)
           services.trace('replicated-volumes', 'failed', { volume, call: command.call, message: reply.message });
-        if (command.call === 'open-store' || command.call === 'delete-copy') listener.spaceChanged();
+        if (['open-store', 'reserve', 'delete-copy'].includes(command.call)) listener.spaceChanged();
         actor.send({ type: 'ended', task, reply });
       }
       if (command.call === 'vacate') return vacate(services, command, ended);

@@ -2,6 +2,7 @@
 // Source: Kubernetes, pkg/apis/core/validation (ValidatePersistentVolumeSpec,
 // ValidatePersistentVolumeClaimSpec, their updates), core/v1 defaults, printPersistentVolume.
 
+import { growsByItself, replicatedClassName } from '../../objects/kinds/replicated-class.ts';
 import { withFinalizer } from '../../objects/finalizers.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
 import type { Asker, Resource } from '../model/resource.ts';
@@ -241,10 +242,12 @@ function validateDataSource(errors: Errors, value: unknown, path: string): void 
 /** A claim stays as it is, but for its volume, once; when it is bound, it may grow and change its class. */
 function validateClaimUpdate(errors: Errors, one: KubeObject, old: KubeObject): void {
   const isBound = textAt(one, 'status.phase') === 'Bound';
+  const isCorrected = lowersUnmetRequest(one, old);
   const rest = (object: KubeObject): unknown => {
     let spec: object = fieldsOf(at(object, 'spec'));
     if (!bound(old)) spec = withoutAt(spec, 'volumeName');
     if (isBound) spec = withoutAt(withoutAt(spec, 'resources.requests.storage'), 'volumeAttributesClassName');
+    if (isCorrected) spec = withoutAt(spec, 'resources.requests.storage');
     // A claim without a class may get one, which must match the annotation if there is one.
     const moved = [undefined, textAt(one, 'spec.storageClassName')].includes(old.metadata.annotations?.[betaClass])
       && at(old, 'spec.storageClassName') === undefined;
@@ -256,9 +259,25 @@ function validateClaimUpdate(errors: Errors, one: KubeObject, old: KubeObject): 
   }
   const path = 'spec.resources.requests.storage', capacity = at(old, 'status.capacity.storage');
   const now = at(one, path), before = at(old, path);
-  if (now !== undefined && before !== undefined && (compareQuantities(String(now), String(before)) ?? 0) < 0
-    && (capacity === undefined || (compareQuantities(String(now), String(capacity)) ?? 0) <= 0)) {
+  if (!isCorrected && now !== undefined && before !== undefined && (compareQuantities(String(now), String(before)) ?? 0) < 0
+    && (capacity === undefined || !mayLowerRequest(old, compareQuantities(String(now), String(capacity)) ?? 0))) {
     forbidden(errors, path, 'field can not be less than status.capacity');
   }
   fixedAs('spec.volumeMode', 'volumeMode')(errors, one, old, '');
+}
+
+/**
+ * `order` compares the new request with the capacity. A replicated claim may also go back to its capacity, and one that
+ * grows by itself to any size: a restore raises its request, and its first manifest must still apply.
+ */
+function mayLowerRequest(old: KubeObject, order: number): boolean {
+  if (order > 0 || growsByItself(old)) return true;
+  return order === 0 && textAt(old, 'spec.storageClassName') === replicatedClassName;
+}
+
+/** A replicated claim that is too large for the disks gets no volume, so its request can still be corrected. */
+function lowersUnmetRequest(one: KubeObject, old: KubeObject): boolean {
+  const path = 'spec.resources.requests.storage';
+  if (bound(old) || growsByItself(old) || textAt(old, 'spec.storageClassName') !== replicatedClassName) return false;
+  return (compareQuantities(textAt(one, path), textAt(old, path)) ?? 0) < 0;
 }

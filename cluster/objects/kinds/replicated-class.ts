@@ -64,6 +64,9 @@ export const writeThroughOf = (claim: KubeObject | null, volume: KubeObject | nu
   [claim, volume].map((each) => each?.metadata.annotations?.[writeThroughAnnotation]).find(isWriteThroughSetting) ??
   'auto';
 
+export const growsByItself = ({ metadata }: KubeObject): boolean =>
+  metadata.annotations?.[autoGrowAnnotation] === 'true';
+
 export const skipsDataJournal = (claim: KubeObject | null): boolean =>
   claim?.metadata.annotations?.[dataJournalAnnotation] === 'false';
 

@@ -14,6 +14,7 @@ import { networkAccessOf } from '../network/network-settings.ts';
 import { get, list } from '../query.ts';
 import { serversIn } from '../nodes/servers.ts';
 import type { State } from '../state.ts';
+import type { SizeLimits } from '../volumes/size-limits.ts';
 
 /** Followed by a namespace. */
 export const deployFactsPath = '/shoal/v1/deploy';
@@ -22,6 +23,7 @@ export interface DeployFacts {
   readonly level: number;
   /** The ports that a load balancer of the namespace can't have, such as `22/TCP`, and who uses each. */
   readonly takenPorts: Readonly<Record<string, string>>;
+  readonly sizeLimits?: SizeLimits | undefined;
   /** Who is asking. */
   readonly user?: string | undefined;
   /** Why the project's scheduled commands must wait, if they must. */

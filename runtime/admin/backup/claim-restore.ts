@@ -1,6 +1,7 @@
 // Asks the cluster to fill a claim from a backup, and follows that work.
 
-import { claimKey, classNameOf, requestedSize } from '../../../cluster/objects/kinds/storage.ts';
+import { autoGrowAnnotation, growsByItself } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey, classNameOf, heldSize } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { settingsOf } from '../../../cluster/objects/records/backups/volume-settings.ts';
 import {
@@ -92,6 +93,7 @@ export async function requestFor(
     throw new Error(`${title} doesn't hold the contents of claim ${source}. It has: ${others}`);
   }
   const volume = boundVolumeOf(backup.state, old);
+  const growth = growsByItself(old) ? { [autoGrowAnnotation]: 'true' } : {};
   const { snapshot } = await withLayout(backup.state, saved, contents.repository);
   return {
     action: 'restore',
@@ -101,11 +103,11 @@ export async function requestFor(
     snapshot: saved.empty ?? snapshot,
     template: {
       className: isForeign(volume) ? 'local' : classNameOf(old),
-      size: requestedSize(old),
+      size: heldSize(old),
       accessModes: isForeign(volume) ? ['ReadWriteOnce'] : (old.spec.accessModes ?? []),
       // Under another name, no controller should take it for the old claim.
       labels: claim === source ? (old.metadata.labels ?? {}) : {},
-      annotations: claim === source ? ownAnnotations(old) : {},
+      annotations: claim === source ? ownAnnotations(old) : growth,
     },
     ...(volume && { volume: settingsOf(volume) }),
   };

@@ -2,6 +2,7 @@
 
 import { styleText } from 'node:util';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { autoGrowAnnotation } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { twoCopiesText } from '../../../cluster/objects/records/nodes/witness.ts';
 import type { Pair } from '../../../cluster/state/volumes/volume-listing.ts';
 import type { Request } from '../deploy/request.ts';
@@ -23,8 +24,12 @@ export function announceVolumes(newClaims: readonly Manifest[], choice: ClassCho
     const key = `volumes.${claim.metadata.name}`,
       condition = choice.isTentative === true && className === choice.className ? ' if the nodes can hold copies' : '';
     const where = claim.metadata.annotations?.[sourceAnnotation]?.startsWith('volume:') ? '' : ' on its mount';
+    const growth = claim.metadata.annotations?.[autoGrowAnnotation] === 'true' ? ' and growing as needed' : '';
     if (className === '') unreplicated.push(key);
-    else computer().console.error(`${key}: new, ${className}${condition}, ${size} (x-shoal.size${where} sets that)`);
+    else
+      computer().console.error(
+        `${key}: new, ${className}${condition}, ${size}${growth} (x-shoal.size${where} sets that)`,
+      );
   }
   const isAnyReplicated = newClaims.some((claim) => textAt(claim, 'spec.storageClassName') === choice.className);
   if (choice.pair !== undefined && isAnyReplicated) computer().console.error(priceOf(choice.pair));

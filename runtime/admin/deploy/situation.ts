@@ -1,11 +1,13 @@
 // A plan beside what is running, and the questions that its steps and its risks both ask.
 
+import { levelSupports } from '../../../cluster/features.ts';
 import { at, textAt } from '../../../cluster/objects/fields.ts';
 import { endOf } from '../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { SizeLimits } from '../../../cluster/state/volumes/size-limits.ts';
 import type { ContainerPath } from './container-data.ts';
 import { findIn, kinds, serviceOf, workloadsIn } from './live/installed.ts';
 import type { Manifest } from './translate/context.ts';
@@ -31,6 +33,9 @@ export interface Situation {
   readonly restarting: ReadonlySet<string>;
   readonly inContainers: readonly ContainerPath[];
   readonly prune: boolean;
+  /** The cluster's feature level. */
+  readonly level: number;
+  readonly sizeLimits?: SizeLimits | undefined;
 }
 
 export const workloadsOf = ({ units }: Plan): Manifest[] => units.map(({ workload }) => workload);
@@ -59,21 +64,25 @@ export const isStillRunning = (job: Manifest, live: KubeObject | null | undefine
   live?.metadata.deletionTimestamp === undefined &&
   notesOf(job)?.hash === notesOf(live)?.hash;
 
-/** A replicated volume grows only while it is being mounted. */
+/** Whether a replicated volume has yet to grow to the wanted size. */
 export function isShort(wanted: Workload, existing: Workload | undefined): boolean {
   const capacity = textAt(existing, 'status.capacity.storage');
   if (capacity === '' || textAt(existing, 'spec.storageClassName') !== replicatedClassName) return false;
   return (compareQuantities(capacity, textAt(wanted, 'spec.resources.requests.storage')) ?? 0) < 0;
 }
 
-/** The plan mounts it, and may restart all that use it. */
+/** Otherwise a deployment must restart all users of a volume to grow it. */
+export const growsMounted = ({ level }: Situation): boolean => levelSupports(level, 'mounted-growth');
+
+/** The plan mounts it, and all that use it are in the plan or needn't restart. */
 export function canGrow(situation: Situation, claim: Manifest): boolean {
   const { plan, installed } = situation,
     uses = (workload: Workload): boolean => claimsNamedBy(workload).includes(claim.metadata.name);
   return (
     isShort(claim, findIn(installed, claim)) &&
     workloadsOf(plan).some((each) => uses(each) && at(each, 'spec.replicas') !== 0) &&
-    workloadsIn(installed).every((each) => !uses(each) || !isActive(each) || findIn(workloadsOf(plan), each))
+    (growsMounted(situation) ||
+      workloadsIn(installed).every((each) => !uses(each) || !isActive(each) || findIn(workloadsOf(plan), each)))
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { textAt } from '../../../cluster/objects/fields.ts';
+import { growsByItself, replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
 import { isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
@@ -19,8 +20,9 @@ import { readLocal } from './compose/local-files.ts';
 import { addressesInUse, listIfAllowed, nodeKind } from './preflight/preflight.ts';
 import { choiceForProject, chooseClass } from './preflight/storage-class.ts';
 import type { ClassChoice } from './preflight/storage-class.ts';
+import { isShort } from './situation.ts';
 import { innerAnnotation, pathAnnotation, sourceAnnotation } from './translate/context.ts';
-import type { Surroundings } from './translate/context.ts';
+import type { ExistingClaim, Surroundings } from './translate/context.ts';
 import { viewsOf } from './translate/deployed.ts';
 import { nodeOf } from './translate/placement.ts';
 import type { Project } from './translate/project.ts';
@@ -128,7 +130,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     variable: (name) => variables.get(name),
     claims: byName(kinds.claim.kind, (claim) => ({
       className: textAt(claim, 'spec.storageClassName'),
-      size: textAt(claim, 'spec.resources.requests.storage'),
+      ...sizesOf(claim),
       source: claim.metadata.annotations?.[sourceAnnotation],
       pathHash: claim.metadata.annotations?.[pathAnnotation],
       hasInner: isMarked(claim, innerAnnotation),
@@ -146,6 +148,14 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     hasOneNode,
     className: choice.className,
   };
+}
+
+/** A size that a replicated volume was asked for, but hasn't reached, can be taken back. */
+function sizesOf(claim: KubeObject): Pick<ExistingClaim, 'size' | 'canShrink'> {
+  const requested = textAt(claim, 'spec.resources.requests.storage');
+  if (textAt(claim, 'spec.storageClassName') !== replicatedClassName) return { size: requested };
+  if (textAt(claim, 'spec.volumeName') === '') return { size: requested, canShrink: !growsByItself(claim) };
+  return { size: isShort(claim, claim) ? textAt(claim, 'status.capacity.storage') : requested };
 }
 
 function isFolder(path: string): boolean {

@@ -27,6 +27,7 @@ const packageNames = {
   'qemu-storage-daemon': { 'apt-get': 'qemu-system-common', dnf: 'qemu-img' },
   'qemu-img': { 'apt-get': 'qemu-utils', dnf: 'qemu-img' },
   'mkfs.ext4': { 'apt-get': 'e2fsprogs', dnf: 'e2fsprogs' },
+  dmsetup: { 'apt-get': 'dmsetup', dnf: 'device-mapper' },
   restic: { 'apt-get': 'restic', dnf: 'restic' },
   arping: { 'apt-get': 'iputils-arping', dnf: 'iputils' },
 } as const;
@@ -41,6 +42,7 @@ const basics: readonly Need[] = ['nft', 'ip', 'iptables', 'conntrack', 'wg', 'ta
 /** A machine is still set up if its distribution lacks the package for one of these. */
 const features: Readonly<Record<string, readonly Need[]>> = {
   'replicated volumes': ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4'],
+  'growing mounted volumes': ['dmsetup'],
   'backups of volumes': ['restic'],
   'floating addresses': ['arping'],
 };

@@ -1,19 +1,23 @@
 // A volume on the node that uses it: a file system on the front's device.
 //
-// The mount may hang at any time, so the peer reads only the mount table, and leaves the rest to other processes.
+// The mount may hang at any time, so the peer reads only the mount table and the counters, and leaves the rest to other processes.
 
+import { statfsSync } from 'node:fs';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { FilesystemLayout } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import type { VolumeUse } from '../../../cluster/objects/records/volumes/volume-use.ts';
 import type { DeviceCall, FrontStatus } from '../../../cluster/ports/replicated-storage.ts';
 import { isAlive } from '../../host/proc.ts';
+import type { ProcessIdentity } from '../../host/proc.ts';
 import { unescapePath, unmountWithin } from '../volumes/mounts.ts';
-import { killDaemon, readText, removeDaemon, updateRecord, withMonitor } from './daemon.ts';
+import { killDaemon, readRecord, readText, removeDaemon, updateRecord, withMonitor } from './daemon.ts';
 import { EngineError } from './failure.ts';
 import { checkFilesystem, showLostFiles } from './filesystem-check.ts';
 import { formatIfBlank, mountFilesystem, turnOnBarriers, writeOut } from './filesystem.ts';
 import {
   frontDaemon,
   isFuse,
+  nextFrontDaemon,
   recordedFront,
   releaseLoop,
   skipsFlushes,
@@ -23,6 +27,7 @@ import {
 import type { Front, FrontMode } from './front.ts';
 import { forwardFlushes } from './local-flushes.ts';
 import { lacksRefusals } from './local-reads.ts';
+import { mappingName, removeMapping } from './mapping.ts';
 import { attachmentPaths } from './paths.ts';
 import type { AttachmentPaths, VolumePaths } from './paths.ts';
 import { patientTool, tool } from './tools.ts';
@@ -40,7 +45,7 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
     failedNode = fatallyFailedNode(paths);
   const failure =
     front.failure ??
-    (!isAlive(front) && phase !== 'removing'
+    ((!isAlive(front) || hasLostNextFront(paths)) && phase !== 'removing'
       ? 'the process that serves its block device has ended'
       : failedNode !== undefined
         ? `the disk of its copy on ${failedNode} returned an I/O error`
@@ -54,8 +59,26 @@ export function frontStatus(paths: VolumePaths): FrontStatus | null {
     isDamaged: failure === stoppedByError,
     path: phase === 'mounted' ? data : null,
     lacksWriteBack: phase === 'mounted' && !isWritingBack(paths),
+    ...(phase === 'mounted' && failure === null && { use: useOfMount(mount) }),
     ...(front.readsLocally === true && { readsLocally: true }),
     ...writeThroughStatus(front),
+  };
+}
+
+/** The file system may have been switched to it. */
+function hasLostNextFront(paths: VolumePaths): boolean {
+  const next = readRecord<Front>(nextFrontDaemon(paths));
+  return next?.phase === 'started' && !isAlive(next);
+}
+
+/** ext4 answers from its counters in memory, so this works while the volume is stalled. */
+function useOfMount(point: string): VolumeUse {
+  const { bsize, blocks, bfree, bavail, files, ffree } = statfsSync(point);
+  return {
+    usedBytes: (blocks - bfree) * bsize,
+    availableBytes: bavail * bsize,
+    inodesUsed: files - ffree,
+    inodesFree: ffree,
   };
 }
 
@@ -70,7 +93,7 @@ function writeThroughStatus(front: Front): Pick<FrontStatus, 'skipsFlushes' | 'w
 
 export async function attach(
   paths: VolumePaths,
-  { attachment, writeThrough = false }: Extract<DeviceCall, { call: 'start-front' }>,
+  { attachment, writeThrough = false, canGrow = false }: Extract<DeviceCall, { call: 'start-front' }>,
 ): Promise<void> {
   const status = frontStatus(paths);
   if (status !== null && status.attachment !== attachment)
@@ -83,16 +106,21 @@ export async function attach(
   if (writeThrough && writer.syncsWrites === false) throw new Error("the volume's writer doesn't sync its writes");
   const readsLocally = writer.exportsReads === true;
   try {
-    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally });
+    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally }, canGrow);
   } catch (error) {
     if (!readsLocally || !lacksRefusals(error as Error)) throw error;
-    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally: false });
+    await startOrRemoveFront(paths, attachment, { writeThrough, readsLocally: false }, canGrow);
   }
 }
 
-async function startOrRemoveFront(paths: VolumePaths, attachment: string, mode: FrontMode): Promise<void> {
+async function startOrRemoveFront(
+  paths: VolumePaths,
+  attachment: string,
+  mode: FrontMode,
+  canGrow: boolean,
+): Promise<void> {
   try {
-    await startFront(paths, attachment, mode);
+    await startFront(paths, attachment, mode, canGrow);
   } catch (error) {
     await removeFront(paths);
     await removeMountPoints(attachmentPaths(paths, attachment));
@@ -161,7 +189,7 @@ export async function detach(paths: VolumePaths): Promise<boolean> {
     if (isWrittenOut) await writeOut(devicePath, where.mount);
     // From here on, the end of the front is no failure.
     updateRecord<Front>(frontDaemon(paths), { phase: 'removing' });
-    await releaseDevice(paths, where.mount);
+    await releaseDevice(paths, attachment);
   }
   await removeFront(paths);
   return isWrittenOut;
@@ -172,20 +200,23 @@ export async function detach(paths: VolumePaths): Promise<boolean> {
  * next probe then fills the kernel's log with I/O errors. `qemu-nbd --disconnect` would hold it open too.
  * If the volume stalls, killing the front ends the wait.
  */
-async function releaseDevice(paths: VolumePaths, point: string): Promise<void> {
+async function releaseDevice(paths: VolumePaths, attachment: string): Promise<void> {
   const timer = setTimeout(() => killFront(paths).catch(() => undefined), volumeEngineLimits.releaseMs);
   try {
     await stopWriteBack(paths);
-    await unmountWithin(point);
+    await unmountWithin(attachmentPaths(paths, attachment).mount);
+    await removeMapping(mappingName(paths, attachment));
   } catch {
-    // `removeFront` repeats both steps once the front is dead.
+    // `removeFront` repeats these steps once the front is dead.
   } finally {
     clearTimeout(timer);
   }
 }
 
 /** Fails all pending I/O at once. */
-export const killFront = (paths: VolumePaths): Promise<void> => killDaemon(frontDaemon(paths));
+export async function killFront(paths: VolumePaths): Promise<void> {
+  await Promise.all([frontDaemon(paths), nextFrontDaemon(paths)].map(killDaemon));
+}
 
 async function removeFront(paths: VolumePaths): Promise<void> {
   const front = recordedFront(paths);
@@ -193,6 +224,8 @@ async function removeFront(paths: VolumePaths): Promise<void> {
   await killFront(paths);
   await stopWriteBack(paths);
   await removeMountPoints(attachmentPaths(paths, front.attachment));
+  await removeMapping(mappingName(paths, front.attachment));
+  await removeDaemon(nextFrontDaemon(paths));
   await removeDaemon(frontDaemon(paths));
 }
 
@@ -204,12 +237,13 @@ export async function removeMountPoints({ root, mount: point, disk }: Attachment
   await tool('sh', '-ec', 'rm -f "$0"; for each; do [ ! -e "$each" ] || rmdir "$each"; done', disk, point, root);
 }
 
-function requireDevice(paths: VolumePaths): Front & { readonly devicePath: string } {
+/** `devicePath` is that of the file system. */
+export function requireDevice(paths: VolumePaths): Front & ProcessIdentity & { readonly devicePath: string } {
   const status = frontStatus(paths),
     front = recordedFront(paths);
   if (status === null || front === null) throw new Error('the volume is not attached');
   if (status.failure !== null) throw new Error(`the volume has failed: ${status.failure}`);
-  return { ...front, devicePath: `/dev/${front.device}` };
+  return { ...front, devicePath: `/dev/${front.mapped ?? front.device}` };
 }
 
 function mountProblem(point: string): string | null {

@@ -4,6 +4,7 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { volumeEngineLimits } from '../../../cluster/limits/volume-engine.ts';
 import type { Tick } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { mebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { runTool } from '../../host/command.ts';
 import { erasableAmounts } from '../../host/reserve-size.ts';
 import { requireDisk } from '../volumes/disks.ts';
@@ -152,6 +153,20 @@ export async function renameCopy(from: string, to: string): Promise<void> {
 /** Leaves the file's length alone, which a failure halfway would otherwise change. */
 export async function reserve(file: string, sizeBytes: number): Promise<void> {
   await tool('fallocate', '--keep-size', '--length', String(sizeBytes), file);
+}
+
+/** Reserves room for the copy to grow, or gives it back. It never takes what `freeBytes` leaves to others. */
+export async function reserveExactly(home: string, file: string, sizeBytes: number): Promise<void> {
+  // Truncating a file to its own length frees the blocks beyond its end.
+  const release = (): Promise<string> => tool('truncate', '--no-create', '--size', '+0', file);
+  await release();
+  const addedBytes = sizeBytes - ((await sizeOf(file)) ?? 0);
+  if (addedBytes <= 0) return;
+  if (addedBytes > (await freeBytes(home))) throw new Error(`the disk has no room for ${mebibytes(addedBytes)} more`);
+  await reserve(file, sizeBytes).catch(async (error: unknown) => {
+    await release();
+    throw error;
+  });
 }
 
 export async function deleteCopy(home: string, file: string, keepsDoubtful = false): Promise<void> {

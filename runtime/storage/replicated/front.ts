@@ -17,9 +17,11 @@ import {
   updateRecord,
   withMonitor,
 } from './daemon.ts';
+import type { Daemon } from './daemon.ts';
 import { answerFlushes } from './local-flushes.ts';
 import { withLocalReads } from './local-reads.ts';
-import { attachmentPaths, namesIn, runRoot } from './paths.ts';
+import { createMapping, mappingName } from './mapping.ts';
+import { attachmentPaths, frontNames, namesIn, runRoot } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
 import { mkdirCommand, patientTool, tool } from './tools.ts';
 import { frontExport, writerSocket } from './writer.ts';
@@ -43,6 +45,8 @@ export interface Front {
   readonly phase: 'starting' | 'started' | 'mounted' | 'unmounting' | 'removing';
   /** Its name in /dev. */
   readonly device: string | null;
+  /** The name in /dev of the device above it, if the file system is on one. See mapping.ts. */
+  readonly mapped?: string;
   readonly failure: string | null;
   /** What the last check could not mend, and the repair that it was part of. It is not worth repeating. */
   readonly damage?: { readonly message: string; readonly repair: string | null };
@@ -52,6 +56,8 @@ export interface Front {
 export type FrontMode = Pick<Front, 'writeThrough' | 'readsLocally'>;
 
 export const frontDaemon = ({ run }: VolumePaths): string => join(run, 'front');
+/** The larger front that is about to take over, while the volume grows. */
+export const nextFrontDaemon = ({ run }: VolumePaths): string => join(run, 'next-front');
 
 /** The record of a volume's front daemon, which stays after the daemon has died. */
 export const recordedFront = (paths: VolumePaths): (Front & ProcessIdentity) | null =>
@@ -77,20 +83,26 @@ export function writerConnection(paths: VolumePaths, { writeThrough, readsLocall
   return readsLocally === true ? withLocalReads(connection) : connection;
 }
 
-export async function startFront(paths: VolumePaths, attachment: string, mode: FrontMode): Promise<void> {
+export async function startFront(
+  paths: VolumePaths,
+  attachment: string,
+  mode: FrontMode,
+  canGrow = false,
+): Promise<void> {
   const front: Front = { attachment, ...mode, phase: 'starting', device: null, failure: null };
   const { mount } = attachmentPaths(paths, attachment);
   await tool(...mkdirCommand(0o700, mount));
-  const device = (await connectNbd(paths, front)) ?? (await connectLoop(paths, front));
-  updateRecord<Front>(frontDaemon(paths), { phase: 'started', device });
+  const nbd = await connectNbd(paths, front, frontDaemon(paths));
+  const device = nbd ?? (await connectLoop(paths, front));
+  const mapped = canGrow && nbd !== null ? await createMapping(mappingName(paths, attachment), nbd) : null;
+  updateRecord<Front>(frontDaemon(paths), { phase: 'started', device, ...(mapped !== null && { mapped }) });
 }
 
 /** Null if the kernel has no free NBD device. */
-async function connectNbd(paths: VolumePaths, front: Front): Promise<string | null> {
+export async function connectNbd(paths: VolumePaths, front: Front, daemon: Daemon): Promise<string | null> {
   if (!existsSync('/sys/block/nbd0'))
     await runTool('modprobe', ['nbd', `nbds_max=${volumeEngineLimits.nbdDevices}`, 'max_part=0']);
-  const daemon = frontDaemon(paths),
-    socket = `${daemon}.sock`;
+  const socket = `${daemon}.sock`;
   const image = `json:${JSON.stringify(writerConnection(paths, front))}`;
   for (const device of namesIn('/sys/block').filter((name) => /^nbd\d+$/.test(name))) {
     const isConnected = (): boolean => readText(`/sys/block/${device}/pid`) !== '';
@@ -120,8 +132,8 @@ async function connectNbd(paths: VolumePaths, front: Front): Promise<string | nu
 /** Includes those of dead fronts, at which a command may still be aimed until they are detached. */
 const devicesOfFronts = (): string[] =>
   namesIn(runRoot).flatMap((peer) =>
-    namesIn(join(runRoot, peer)).flatMap(
-      (volume) => readRecord<Front>(join(runRoot, peer, volume, 'front'))?.device ?? [],
+    namesIn(join(runRoot, peer)).flatMap((volume) =>
+      frontNames.flatMap((name) => readRecord<Front>(join(runRoot, peer, volume, name))?.device ?? []),
     ),
   );
 

@@ -48,8 +48,12 @@ export function attachmentPaths({ home, volume }: VolumePaths, id: string): Atta
 export const runDirectory = (dir: string): string =>
   join(runRoot, createHash('sha256').update(withoutLinks(dir)).digest('hex').slice(0, 12));
 
-/** Holds the `ProcessIdentity` of the front. Killing that process fails all of the volume's I/O, stalled or not. */
-export const frontRecord = (dir: string, volume: string): string => join(volumePaths(dir, volume).run, 'front.json');
+/** The second exists only while the volume grows. */
+export const frontNames: readonly string[] = ['front', 'next-front'];
+
+/** Each holds the `ProcessIdentity` of a front. Killing those processes fails all of the volume's I/O, stalled or not. */
+export const frontRecords = (dir: string, volume: string): string[] =>
+  frontNames.map((name) => join(volumePaths(dir, volume).run, `${name}.json`));
 
 /** The volumes for which this peer has started a daemon. */
 export const startedVolumes = (dir: string): string[] => namesIn(runDirectory(dir));

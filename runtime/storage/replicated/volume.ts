@@ -13,10 +13,11 @@ import type {
 } from '../../../cluster/ports/replicated-storage.ts';
 import { attach, detach, format, frontStatus, killFront, mount, restoreBarriers, syncMount } from './attachment.ts';
 import { removeCopiers } from './copier.ts';
-import { deleteCopy, noTick } from './copy-file.ts';
+import { deleteCopy, noTick, reserveExactly } from './copy-file.ts';
 import { saveDoubtfulBlocks } from './doubtful-blocks.ts';
 import { EngineError } from './failure.ts';
 import { recordedFront } from './front.ts';
+import { growMounted } from './growth.ts';
 import { longestRoundTripUs } from './latency.ts';
 import { copyFile, namesIn } from './paths.ts';
 import type { VolumePaths } from './paths.ts';
@@ -156,6 +157,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
           // Only the others' refreshes need it this early, so the epoch doesn't wait.
           serveTable(paths, command.export, { replaces: false }).catch(() => undefined);
         });
+      case 'reserve':
+        return storeLane(() => reserveExactly(paths.home, requireStore(paths).file, command.sizeBytes));
       case 'mark':
         return storeLane(() => addMark(paths, command));
       case 'unmark':
@@ -207,6 +210,8 @@ export function openVolume(paths: VolumePaths, host: () => string): Volume {
         return deviceLane(() => format(paths, command.layout));
       case 'mount':
         return deviceLane(() => mount(paths, command));
+      case 'grow':
+        return deviceLane(() => growMounted(paths, command.sizeBytes));
       case 'restore-barriers':
         return deviceLane(() => restoreBarriers(paths));
       case 'sync':

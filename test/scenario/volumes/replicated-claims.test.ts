@@ -1,4 +1,4 @@
-// The life of a replicated claim: placement, scheduling, growth, rebuilding and deletion.
+// The life of a replicated claim: placement, scheduling, rebuilding and deletion.
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -101,17 +101,8 @@ test('a rollout keeps the pods of a claim on one node', () => {
   );
 });
 
-test('a claim grows when its pod restarts, and its copies go with it, also from a node that was down', () => {
-  const scene = database(),
-    status = () => scene.call(1, 'GET', claimPath).object.status;
-  accepted(scene.call(1, 'PATCH', claimPath, { spec: { resources: { requests: { storage: '2Gi' } } } }), 200);
-  scene.pass(500);
-  assert.equal([status().capacity.storage, status().conditions[0].type], ['1Gi', 'FileSystemResizePending']);
-  accepted(scene.call(1, 'DELETE', podPath), 200);
-  scene.until('growth', () => scene.record().formattedBytes === 2 ** 31, 20_000);
-  scene.writes();
-  assert.equal([status().capacity.storage, status().conditions], ['2Gi', undefined]);
-
+test("a claim's copies go with it, also from a node that was down", () => {
+  const scene = database();
   scene.strike({ kind: 'power', peers: [3], forMs: 25_000 });
   accepted(scene.call(1, 'DELETE', '/apis/apps/v1/namespaces/default/statefulsets/db'), 200);
   accepted(scene.call(1, 'DELETE', claimPath), 200);

@@ -13,7 +13,7 @@ const transfers: readonly StorageCall['call'][] = [
   'refresh-table',
   'save-blocks',
 ];
-const longCalls: readonly StorageCall['call'][] = ['tick', 'start-front', 'format', 'mount', 'flush', 'detach'];
+const longCalls: readonly StorageCall['call'][] = ['tick', 'start-front', 'format', 'mount', 'grow', 'flush', 'detach'];
 
 export function callEngine(
   { host }: PeerServices,

@@ -11,7 +11,7 @@ import { controllerOf, keyOf, resources, updateOp } from '../../../../cluster/ob
 import { isTerminating } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
 import { isReplicatedVolume } from '../../../../cluster/objects/kinds/replicated-class.ts';
-import { volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { targetBytes, volumeRecords } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   claimKey,
@@ -41,7 +41,8 @@ import { bindingOps } from './binding.ts';
 import { rememberClaimOp } from './deleted/release.ts';
 import { affectsMatching, bestVolume, mayTake, selectedNode, unboundVolumes } from './matching.ts';
 import { provision } from './provisioning.ts';
-import { expandReplicatedClaim } from './replicated/provisioning.ts';
+import { expandReplicatedClaim } from './replicated/expansion.ts';
+import { awaitsRemount } from './replicated/growth.ts';
 
 export const volumeClaimController: ControllerDefinition = {
   name: 'volume-claims',
@@ -56,8 +57,7 @@ function affectedClaims(state: State, change: Change): readonly string[] {
   if (resource === storage.claims) return [change.key];
   if (resource === volumeRecords) {
     const reference = get<PersistentVolume>(state, volumeKey(change.object.metadata.name))?.spec.claimRef;
-    const hasGrown =
-      (change.object as VolumeRecord).formattedBytes !== (change.previous as VolumeRecord | null)?.formattedBytes;
+    const hasGrown = growthOf(change.object as VolumeRecord) !== growthOf(change.previous as VolumeRecord | null);
     return reference !== undefined && hasGrown ? [claimKey(reference.namespace, reference.name ?? '')] : [];
   }
   if (resource === resources.pods) {
@@ -77,6 +77,12 @@ function affectedClaims(state: State, change: Change): readonly string[] {
   const unbound = list<PersistentVolumeClaim>(state, storage.claims).filter((claim) => !isClaimBound(claim));
   return [...keys, ...unbound.map((claim) => keyOf(storage.claims, claim))];
 }
+
+/** Differs whenever the claim's status may have to change. */
+const growthOf = (record: VolumeRecord | null): string =>
+  record === null
+    ? ''
+    : [record.formattedBytes, targetBytes(record), record.attachment === null, awaitsRemount(record)].join();
 
 function reconcile(state: State, key: string, context: ReconcileContext): Reconciliation {
   const claim = get<PersistentVolumeClaim>(state, key as ObjectKey);
@@ -147,9 +153,9 @@ function expand(
   volume: PersistentVolume,
   nowWallMs: number,
 ): Reconciliation {
+  if (isReplicatedVolume(volume)) return expandReplicatedClaim(state, claim, volume, nowWallMs);
   const size = requestedSize(claim);
   if ((compareQuantities(size, volumeSize(volume)) ?? 0) <= 0) return nothing;
-  if (isReplicatedVolume(volume)) return expandReplicatedClaim(state, claim, volume, nowWallMs);
   if (localVolumeOf(volume) === null) {
     const message = 'waiting for an external controller to expand this PVC';
     return { steps: [], notes: [noteOf(claim, 'ExternalExpanding', message)] };

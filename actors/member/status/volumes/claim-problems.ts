@@ -17,13 +17,12 @@ function nearlyFull(state: State): Problem[] {
   return volumeSummaries(state)
     .flatMap(({ claim, type, sizeBytes, use }) => {
       if (claim === null || !use || (type === 'local' && use.usedBytes > sizeBytes)) return [];
-      const fullness = fullnessOf(use),
-        remedy = type === 'local' ? 'expand it' : 'expand it and restart its pods';
+      const fullness = fullnessOf(use);
       if (fullness === null) return [];
       return {
         subject: `claim/${claim}`,
         percent: usedPercent(use),
-        message: `Claim ${claim} ${fullness}. Delete some of its data, or ${remedy}.`,
+        message: `Claim ${claim} ${fullness}. Delete some of its data, or expand it.`,
       };
     })
     .sort((a, b) => b.percent - a.percent)

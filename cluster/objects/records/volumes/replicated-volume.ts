@@ -36,6 +36,8 @@ export interface VolumeRecord extends KubeObject {
   readonly sizeBytes: number;
   /** The size of the file system; 0 until the volume has been formatted. */
   readonly formattedBytes: number;
+  /** The size for which the copies of a mounted volume are reserving space. Needs feature level 12. */
+  readonly reservingBytes?: number | null;
   /** Set if the volume is made for a restore. */
   readonly layout?: FilesystemLayout;
   readonly wantedCopies: number;
@@ -265,6 +267,8 @@ export interface CopyReport {
   readonly hasReadError?: true;
   readonly scan?: Scan;
   readonly saved?: SaveReport;
+  /** It has the space to grow to this size. */
+  readonly reservedBytes?: number;
 }
 
 export interface Scan {
@@ -358,6 +362,12 @@ export interface Attachment {
   /** It does so because all of its writers were databases. These two need feature level 11. */
   readonly isForDatabase?: true;
   readonly dataJournalReason?: string;
+  /** Its node makes a device that can grow. Set if it began at feature level 12, which the next two need as well. */
+  readonly canGrow?: true;
+  /** The copies have grown since it was mounted. */
+  readonly hasGrown?: true;
+  /** Its pods have been told to stop, so that the file system grows at the next mount. No other pod joins. */
+  readonly isRemounting?: true;
 }
 
 export interface AttachmentReport {
@@ -383,6 +393,12 @@ export interface AttachmentReport {
   /** `message` is about damage to the file system. */
   readonly isDamaged?: boolean;
   readonly silent?: SilentStores;
+  /** The file system is nearly full, or soon will be. */
+  readonly isFilling?: true;
+  /** The size to which the file system has grown while mounted. */
+  readonly grownBytes?: number;
+  /** Why the kernel can't grow the file system while it is mounted. */
+  readonly growthRefusal?: string;
 }
 
 /** A check that the in-sync copies equal the primary. Writes go on meanwhile, and what they touch is skipped. */
@@ -491,6 +507,8 @@ export const writeSet = (record: VolumeRecord): readonly Copy[] =>
   record.copies.filter(({ role }) => role === 'member');
 export const inSyncSet = (record: VolumeRecord): readonly Copy[] => record.copies.filter(({ inSync }) => inSync);
 export const isOpen = ({ phase }: VolumeRecord): boolean => phase === 'open' || phase === 'checkpointing';
+/** The size that the copies have, or are about to have. */
+export const targetBytes = ({ sizeBytes, reservingBytes }: VolumeRecord): number => reservingBytes ?? sizeBytes;
 export const isChecked = ({ openedEpoch }: VolumeRecord): boolean => openedEpoch !== undefined;
 export const voters = (record: VolumeRecord): readonly Copy[] => writeSet(record).filter(({ inSync }) => inSync);
 

@@ -7,8 +7,9 @@ import { lossesOf } from './losses.ts';
 import type { Manifest } from '../translate/context.ts';
 import { claimsNamedBy } from '../translate/deployed.ts';
 import { addressesTakenBy } from '../translate/translate.ts';
-import { canGrow, isOrphan, isUntouched, rivalsOf, workloadsOf } from '../situation.ts';
+import { canGrow, growsMounted, isOrphan, isUntouched, rivalsOf, workloadsOf } from '../situation.ts';
 import type { Situation } from '../situation.ts';
+import { oversizedClaims } from './sizes.ts';
 import { stepOf } from './steps.ts';
 import type { Step } from './steps.ts';
 import { dataLeftBehind, emptyStarts, hasCopy, howToSave, lossesIn, lostDatabases, secondWriters } from './risks.ts';
@@ -19,7 +20,7 @@ export interface Changes {
   readonly risks: readonly string[];
   /** The domains, passwords and services that go. */
   readonly losses: readonly string[];
-  /** Steps that would destroy data, and so can't be taken. */
+  /** Steps that would destroy data, or that the disks have no room for. */
   readonly refusals: readonly string[];
   /** By a workload's name, those that must have stopped before it starts. */
   readonly stopFirst: ReadonlyMap<string, readonly KubeObject[]>;
@@ -31,9 +32,10 @@ export function changesOf(situation: Situation): Changes {
   const { plan, installed, prune } = situation;
   const live = workloadsIn(installed),
     growing = plan.claims.filter((claim) => canGrow(situation, claim));
+  const remounted = growsMounted(situation) ? [] : growing;
   const stopFirst = new Map(
     plan.units.map(({ workload }) => {
-      const grown = claimsNamedBy(workload).filter((name) => growing.some(({ metadata }) => metadata.name === name));
+      const grown = claimsNamedBy(workload).filter((name) => remounted.some(({ metadata }) => metadata.name === name));
       const users = live.filter((each) => claimsNamedBy(each).some((name) => grown.includes(name)));
       const displaced = rivalsOf(situation, workload).filter((rival) => !isUntouched(situation, rival));
       return [workload.metadata.name, [...new Set([...displaced, ...users])]];
@@ -80,7 +82,7 @@ export function changesOf(situation: Situation): Changes {
         ),
     ],
     losses: lossesOf(situation),
-    refusals: atStake.filter((each) => !hasCopy(situation, each)).map(howToSave),
+    refusals: [...atStake.filter((each) => !hasCopy(situation, each)).map(howToSave), ...oversizedClaims(situation)],
     stopFirst,
     growing,
   };

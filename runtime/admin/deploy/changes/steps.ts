@@ -16,7 +16,7 @@ import type { DataMount } from '../translate/deployed.ts';
 import { spelled } from '../translate/paths.ts';
 import { sharedAddressesOf } from './shared-addresses.ts';
 import type { Unit } from '../translate/workload.ts';
-import { canGrow, claimOf, claimsIn, isShort, isStillRunning, liveOf } from '../situation.ts';
+import { canGrow, claimOf, claimsIn, growsMounted, isShort, isStillRunning, liveOf } from '../situation.ts';
 import type { Situation } from '../situation.ts';
 import { stoppedReplicasOf } from '../live/stop.ts';
 import { variableLines } from '../variables/differences.ts';
@@ -264,7 +264,7 @@ function mountLines(situation: Situation, { target, claim, hostPath, subPath }: 
       ? ''
       : canGrow(situation, wanted as Manifest)
         ? `, which grows to ${size}`
-        : `, which grows to ${size} once all its users restart`;
+        : `, which grows to ${size} ${growsMounted(situation) ? 'once a service mounts it' : 'once all its users restart'}`;
   const what = `${subPath && `${subPath} in `}the ${existing ? '' : 'new '}volume ${claim}${growth}`;
   if (kind === 'nfs') return [`${target}: ${subPath && `${subPath} in `}the NFS export ${path}`];
   if (kind === 'folder')

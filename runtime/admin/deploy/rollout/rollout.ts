@@ -268,12 +268,16 @@ const isStopping = ({ phase, verdict }: Task): boolean => phase === 'rolling' &&
  * Returns the rollout result of a service that is unchanged and already known to be ready, or null for any other
  * service.
  */
-function settledVerdict(task: Task, { installed, pods, unchanged, forced, stopFirst }: RolloutOptions): Verdict | null {
+function settledVerdict(
+  task: Task,
+  { installed, pods, unchanged, forced, stopFirst, growing }: RolloutOptions,
+): Verdict | null {
   const { workload, secrets, network } = task.unit;
   const { name } = workload.metadata;
   if (![workload, ...secrets, ...network].every((object) => findIn(unchanged, object))) return null;
   if (task.needsSeed || forced.includes(name) || stopFirst.get(name)?.length) return null;
   if (outdatedPolicyOf(task.unit, installed) !== undefined) return null;
+  if (growing.some(({ metadata }) => claimsNamedBy(workload).includes(metadata.name))) return null;
   // The cast is safe, because `unchanged` never contains a Job.
   const live = findIn(installed, workload) as Deployment;
   if (stoppedReplicasOf(live) !== undefined || !podsOf(live, pods).every(mayRun)) return null;

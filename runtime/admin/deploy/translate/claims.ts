@@ -7,6 +7,7 @@ import {
   needsShoal,
   managedByLabel,
   manager,
+  mayUse,
   mayUseShoal,
   objectName,
   pathAnnotation,
@@ -18,7 +19,11 @@ import { extensionOf } from './keys.ts';
 import { nfsExportOf, nfsSize, nfsVolumeOf } from './nfs.ts';
 import type { ComposeService, Project } from './project.ts';
 import { singleCopyAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
-import { dataJournalAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import {
+  autoGrowAnnotation,
+  dataJournalAnnotation,
+  replicatedClassName,
+} from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { networkOwnerOf } from './project.ts';
 import { shoalKey } from '../../../../cluster/objects/keys.ts';
 
@@ -73,7 +78,7 @@ export function claimOf(
     asked = extension['class'] === undefined ? undefined : String(extension['class']);
   if (!((quantityValue(size) ?? 0) >= 2 ** 20))
     findings.refuse('x-shoal.size', `expected a size such as 10Gi, not "${size}"`);
-  else if (existing !== undefined && (compareQuantities(size, existing.size) ?? 0) < 0)
+  else if (existing !== undefined && !existing.canShrink && (compareQuantities(size, existing.size) ?? 0) < 0)
     findings.refuse('x-shoal.size', `a volume can't shrink; set it to ${existing.size} or more`);
   if (typeof (extension['backup'] ?? true) !== 'boolean') findings.refuse('x-shoal.backup', 'expected true or false');
   if (!['true', 'false'].includes(String(extension['concurrent_writers'] ?? false)))
@@ -90,6 +95,8 @@ export function claimOf(
       'x-shoal.class',
       `the volume has the class ${existing.className}; remove this key, or see \`shoal volume move\``,
     );
+  const className = existing === undefined ? (asked ?? surroundings.className) : existing.className;
+  const growsByItself = extension['size'] === undefined && className === replicatedClassName && !share;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -103,6 +110,7 @@ export function claimOf(
         ...(declared?.hasInner && { [innerAnnotation]: 'true' }),
         ...(extension['backup'] === false && { 'shoal.dev/backup': 'false' }),
         ...dataJournalAnnotations(extension['data_journal'], surroundings, findings),
+        ...(growsByItself && mayUse(surroundings, 'mounted-growth') && { [autoGrowAnnotation]: 'true' }),
         ...(asked === 'local' && { [singleCopyAnnotation]: 'true' }),
         ...(drillService !== undefined && { [shoalKey('drill-service')]: objectName(String(drillService)) }),
         ...(drill !== '' && { [drillCommandAnnotation]: String(drill) }),
@@ -115,11 +123,7 @@ export function claimOf(
           accessModes: ['ReadWriteMany'],
           resources: { requests: { storage: nfsSize } },
         }
-      : {
-          storageClassName: existing === undefined ? (asked ?? surroundings.className) : existing.className,
-          accessModes: ['ReadWriteOnce'],
-          resources: { requests: { storage: size } },
-        },
+      : { storageClassName: className, accessModes: ['ReadWriteOnce'], resources: { requests: { storage: size } } },
   };
 }
 

@@ -94,6 +94,8 @@ export const lackOf = (feature: Feature): string => `${needsShoal} at feature le
 
 export interface ExistingClaim {
   readonly className: string | undefined;
+  /** It has no volume yet. */
+  readonly canShrink?: boolean;
   readonly size: string;
   /** From the annotations below. Claims of release 0.4.0 have none. */
   readonly source?: string | undefined;

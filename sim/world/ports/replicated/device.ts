@@ -21,6 +21,8 @@ export type DiskAnswer = readonly number[] | null;
 export interface Writer {
   readonly epoch: number;
   readonly writeThrough: boolean;
+  /** Those of its stores. */
+  readonly nodes: readonly string[];
   submit(request: DiskRequest, done: (blocks: readonly number[]) => void): void;
   /** Waits for the writes under way, then flushes. */
   drain(done: (ok: boolean) => void): void;
@@ -110,6 +112,7 @@ export function startWriter(
   return {
     epoch,
     writeThrough,
+    nodes: stores.map(({ node }) => node),
     submit,
     drain(done) {
       drains.add({ awaited: new Set(pending), done });

@@ -1,5 +1,6 @@
 // The engine of replicated volumes on a simulated node. What it runs outlives the peer, but not a power cut.
 
+import { assert } from '../../../../cluster/assert.ts';
 import type { VolumeUse } from '../../../../cluster/objects/records/volumes/volume-use.ts';
 import type { HostEvent } from '../../../../cluster/ports/host.ts';
 import type {
@@ -16,7 +17,7 @@ import type { Front, Writer } from './device.ts';
 import { createFileSystem } from './file-system.ts';
 import type { DiskWitness, FileSystem } from './file-system.ts';
 import type { StorageFabric, StorageHost } from './network.ts';
-import { blockBytes, cutPower, flushFile, newCopyFile } from './store.ts';
+import { blockBytes, cutPower, flushFile, newCopyFile, takenBytes } from './store.ts';
 import type { CopyFile, Store } from './store.ts';
 import { sealTable } from './table.ts';
 import { transfer } from './transfers.ts';
@@ -35,6 +36,8 @@ export interface SimEngine extends StorageHost {
   /** The deleted data that the peer counts as free. */
   erasableBytes: number;
   canWriteThrough: boolean;
+  /** Why its kernel can't grow a mounted file system. */
+  growthRefusal: string | null;
   /** Why this engine's fronts should not write through, as with the FUSE front of release 0.6.0. */
   frontProblem: string | null;
   runsOldQemu: boolean;
@@ -86,6 +89,7 @@ interface Device {
   readonly front: Front;
   readonly fileSystem: FileSystem;
   readonly pods: Set<string>;
+  readonly canGrow: boolean;
   readonly writeThroughProblem: string | null;
 }
 type Reply = (reply: StorageReply) => void;
@@ -105,7 +109,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     changed: (volume: string) => void = () => {};
 
   const freeBytes = (): number =>
-    engine.diskBytes - engine.otherBytes() - [...files.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    engine.diskBytes - engine.otherBytes() - [...files.values()].reduce((sum, file) => sum + takenBytes(file), 0);
 
   function perform(call: StorageCall, reply: Reply): void {
     if (call.call === 'list') return reply({ ok: true, volumes: engine.volumes() });
@@ -126,6 +130,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         return reply({ ok: true, roundTripUs: call.addresses.length === 0 ? 0 : engine.roundTripUs() });
       case 'open-store':
       case 'serve':
+      case 'reserve':
       case 'mark':
       case 'unmark':
       case 'close-store':
@@ -147,6 +152,8 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         if (call.call === 'start-writer') writers.set(call.volume, startWriter(fabric, engine, call.volume, call));
         devices.get(call.volume)?.front.reconnect();
         return reply(ok);
+      case 'grow':
+        return grow(call.volume, call.sizeBytes, reply);
       default:
         return deviceCall(call.volume, call, reply);
     }
@@ -195,6 +202,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
               isDamaged: front.failure === readOnly,
               skipsFlushes: front.skipsFlushes,
               readsLocally: true,
+              ...(front.path !== null && { use: engine.use }),
               ...(frontProblem && { writeThroughProblem: frontProblem }),
             },
     };
@@ -214,7 +222,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     }
     if (store === undefined || engine.faults.paused > 0) return failure('the store does not answer');
     if (call.call === 'serve') {
-      if (call.sizeBytes - store.file.sizeBytes > freeBytes()) return failure('no space left on device');
+      if (call.sizeBytes - takenBytes(store.file) > freeBytes()) return failure('no space left on device');
       store.file.sizeBytes = Math.max(store.file.sizeBytes, call.sizeBytes);
       if (store.export === call.export) return ok;
       const offersWriteThrough = call.writeThrough === true && engine.canWriteThrough;
@@ -229,6 +237,10 @@ export function createSimEngine(options: EngineOptions): SimEngine {
         survey: null,
         tick: store.file.tick,
       });
+    } else if (call.call === 'reserve') {
+      store.file.reservedBytes = 0;
+      if (call.sizeBytes - store.file.sizeBytes > freeBytes()) return failure('no space left on device');
+      store.file.reservedBytes = call.sizeBytes;
     } else if (call.call === 'unmark') {
       for (const mark of call.marks) store.marks.delete(mark);
     } else if (!store.marks.has(call.mark)) {
@@ -277,7 +289,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     writers.delete(volume);
   }
 
-  function deviceCall(volume: string, call: DeviceCall, reply: Reply): void {
+  function deviceCall(volume: string, call: Exclude<DeviceCall, { call: 'grow' }>, reply: Reply): void {
     const device = devices.get(volume),
       writer = writers.get(volume);
     if (call.call === 'flush' || call.call === 'tick') {
@@ -324,9 +336,23 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     else unmount();
   }
 
+  function grow(volume: string, sizeBytes: number, reply: Reply): void {
+    const device = devices.get(volume);
+    const writer = writers.get(volume);
+    if (!device?.front.path || writer === undefined) return reply(failure('it is not mounted, or has no writer'));
+    const refusal = device.canGrow ? engine.growthRefusal : 'it was mounted without the device mapper';
+    if (refusal !== null) return reply({ ok: false, reason: 'refused', message: refusal });
+    const sizes = writer.nodes.flatMap((node) => fabric.host(node)?.stores.get(volume)?.file.sizeBytes ?? []);
+    assert(
+      sizes.every((bytes) => bytes >= sizeBytes),
+      'a file system must not outgrow a copy that takes its writes',
+    );
+    device.fileSystem.sync(reply);
+  }
+
   function newDevice(
     volume: string,
-    { attachment, writeThrough = false }: DeviceCall & { readonly call: 'start-front' },
+    { attachment, writeThrough = false, canGrow = false }: DeviceCall & { readonly call: 'start-front' },
   ): Device {
     const front = startFront(attachment, writeThrough, () => writers.get(volume) ?? null),
       pods = new Set<string>();
@@ -338,6 +364,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     return {
       front,
       pods,
+      canGrow,
       writeThroughProblem: writeThrough ? engine.frontProblem : null,
       fileSystem: createFileSystem(fabric, front, options.witness(volume, attachment), program),
     };
@@ -359,6 +386,7 @@ export function createSimEngine(options: EngineOptions): SimEngine {
     freeBytes,
     erasableBytes: 0,
     canWriteThrough: true,
+    growthRefusal: null,
     frontProblem: null,
     runsOldQemu: false,
     flushUs: 7_000,

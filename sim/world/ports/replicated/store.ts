@@ -31,6 +31,8 @@ export interface CopyFile {
   /** What is certain to survive a power cut. */
   durable: number[];
   sizeBytes: number;
+  /** It has the space to grow to this size. */
+  reservedBytes?: number;
   lastSerial: number;
   tick: Tick;
   /** Its disk has been put back, and no epoch has opened on it since. */
@@ -71,6 +73,8 @@ export interface Store {
   survey?: { percent: number } | null;
   published: { readonly changed?: readonly number[]; readonly hashes?: Hashes } | null;
 }
+
+export const takenBytes = ({ sizeBytes, reservedBytes = 0 }: CopyFile): number => Math.max(sizeBytes, reservedBytes);
 
 export const newCopyFile = (sizeBytes: number): CopyFile => ({
   blocks: allBlocks.map(() => 0),

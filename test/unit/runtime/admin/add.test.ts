@@ -92,7 +92,10 @@ test('a member gets what its features need without a restart, and what stays wro
     assert.equal(world.log.slice(2), ['a packages']);
     const [clock, plan, , warning] = world.printed.slice(-4);
     assert.match(clock, /^a: warning: its clock is (120m|2h) behind/);
-    assert.match(plan, 'install qemu-system-common, qemu-utils, e2fsprogs, restic, iputils-arping\n  - remove arping');
+    assert.match(
+      plan,
+      'install qemu-system-common, qemu-utils, e2fsprogs, dmsetup, restic, iputils-arping\n  - remove arping',
+    );
     assert.is(warning, "a: warning: backups of volumes won't work there until you install restic");
   }));
 

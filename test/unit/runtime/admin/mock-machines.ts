@@ -11,7 +11,7 @@ import { findReleases } from '../../../../runtime/admin/ssh/releases.ts';
 import { createAuthority, issueServing } from '../../../../runtime/api/http/certificates.ts';
 
 export const base64 = (text) => Buffer.from(text).toString('base64');
-export const extras = ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4', 'restic', 'arping'];
+export const extras = ['qemu-storage-daemon', 'qemu-img', 'mkfs.ext4', 'dmsetup', 'restic', 'arping'];
 const tools = [
   'apt-get',
   'nft',

@@ -7,6 +7,7 @@ import type { Attachment, VolumeRecord } from '../../../../../cluster/objects/re
 import { failuresOf } from './facts.ts';
 import type { VolumeFacts, VolumeUser } from './facts.ts';
 import { changesJournal, journalFields } from './data-journal.ts';
+import { awaitsRemount, hasRoomForRequest } from './growth.ts';
 import { initialWriteMode } from './write-mode.ts';
 import { shutdownLimits } from '../../../../../cluster/limits/shutdown.ts';
 
@@ -15,9 +16,11 @@ export function reviewAttachment(record: VolumeRecord, facts: VolumeFacts): Volu
   if (attachment === null)
     return canGrow(record, facts) ? { ...record, sizeBytes: facts.requestedBytes } : attach(record, facts);
   const state = attachment.report?.state;
-  const isFormatted = state === 'mounted' || (state === 'formatted' && record.formattedBytes === 0);
+  const hasFullSize = attachment.hasGrown !== true || attachment.report?.grownBytes === record.sizeBytes;
+  const isFormatted = (state === 'mounted' && hasFullSize) || (state === 'formatted' && record.formattedBytes === 0);
   const next = isFormatted ? { ...record, formattedBytes: record.sizeBytes } : record;
-  const isRemountDue = (): boolean => canGrow(record, facts) || changesJournal(record, facts);
+  const isRemountDue = (): boolean =>
+    awaitsRemount(record) || (facts.growsMounted !== true && canGrow(record, facts)) || changesJournal(record, facts);
   const current = { ...attachment, pods: podsOf(attachment, facts, isRemountDue) };
   return { ...next, attachment: hasEnded(record, current, facts) ? null : current };
 }
@@ -31,16 +34,8 @@ export function withDamage(record: VolumeRecord): VolumeRecord {
     : record;
 }
 
-/** The nodes that lack the space for the requested size. */
-export const nodesTooFull = (record: VolumeRecord, facts: VolumeFacts): readonly string[] =>
-  inSyncSet(record)
-    .map(({ node }) => node)
-    .filter((node) => facts.node(node).freeBytes() < facts.requestedBytes - record.sizeBytes);
-
 const canGrow = (record: VolumeRecord, facts: VolumeFacts): boolean =>
-  facts.requestedBytes > record.sizeBytes &&
-  nodesTooFull(record, facts).length === 0 &&
-  facts.isCopyingPoint?.() !== true;
+  hasRoomForRequest(record, facts) && facts.isCopyingPoint?.() !== true;
 
 function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const users = facts.users.filter(({ isTerminating }) => !isTerminating),
@@ -61,6 +56,7 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
       report: null,
       ...initialWriteMode(record, facts, journal.attachment?.skipsDataJournal === true),
       hasLastingSnapshots: true,
+      ...(facts.growsMounted && { canGrow: true }),
       ...journal.attachment,
     },
     // An epoch that has had no attachment has had no writer either, so it can serve this one.
@@ -70,14 +66,18 @@ function attach(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
 
 /**
  * Pods join only while an earlier one remains, so that the node never unmounts under a pod that it has been given.
- * A volume grows or changes its journal only while it is unmounted, so a pod that waits for another anyway then waits
- * for the next attachment.
+ * A volume changes its journal only while it is unmounted, and on some kernels its size too. So a pod that waits for
+ * another anyway then waits for the next attachment.
  */
-function podsOf({ node, pods }: Attachment, facts: VolumeFacts, isRemountDue: () => boolean): readonly string[] {
+function podsOf(
+  { node, pods, isRemounting }: Attachment,
+  facts: VolumeFacts,
+  isRemountDue: () => boolean,
+): readonly string[] {
   const here = facts.users.filter((user) => user.node === node);
   if (!here.some(({ uid }) => pods.includes(uid))) return [];
   const mayJoin = ({ isTerminating, waitsFor = [] }: VolumeUser): boolean =>
-    !isTerminating && !(waitsFor.length > 0 && isRemountDue());
+    !isTerminating && !isRemounting && !(waitsFor.length > 0 && isRemountDue());
   return here.filter((user) => pods.includes(user.uid) || mayJoin(user)).map(({ uid }) => uid);
 }
 

@@ -16,6 +16,7 @@ import { deleteOp, resources, updateOp } from '../../../../../cluster/objects/ob
 import {
   awaitsCopyDeletion,
   copySize,
+  growsByItself,
   isReplicatedVolume,
   replicatedDataFinalizer,
   writeThroughOf,
@@ -24,13 +25,14 @@ import {
   recordKey,
   storageNodeKey,
   storageNodes,
+  targetBytes,
   volumeRecords,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import {
   claimKey,
   claimNamesOf,
-  requestedSize,
+  heldSize,
   selectedNodeAnnotation,
   storage,
   volumeKey,
@@ -42,6 +44,7 @@ import { volumeTasks } from '../../../../../cluster/objects/records/backups/volu
 import type { BackupTask } from '../../../../../cluster/objects/records/backups/volume-task.ts';
 import { claimOfTask } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import { isLeased } from '../../../../../cluster/state/nodes/fencing.ts';
+import { supports } from '../../../../../cluster/state/level.ts';
 import { get, list } from '../../../../../cluster/state/query.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import type { PeerServices } from '../../../../core/services.ts';
@@ -49,6 +52,7 @@ import { nothing } from '../../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../../controller.ts';
 import { keysOfAll, writeOne } from '../../steps.ts';
 import { changeNotes, standingNotes } from './events.ts';
+import { allowedBytes, chargingOps, limitRanges } from './expansion.ts';
 import type { VolumeFacts } from './facts.ts';
 import { reviewVolume } from './machine.ts';
 import {
@@ -58,6 +62,7 @@ import {
   domainsAmong,
   isCopyingPoint,
   isScrubbing,
+  mayRestartPods,
   membershipOf,
   nodeFactsFor,
   rebuildsOn,
@@ -116,7 +121,12 @@ export function createReplicatedVolumeController(
       const notes = subject === null ? [] : changeNotes(subject, record, next);
       const isAbandoning = next.attachment?.isAbandoned === true && record.attachment?.isAbandoned !== true;
       const evictions = isAbandoning ? evictionsOf(state, record, context) : [];
-      return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard, ...evictions], notes }] };
+      const growth = growthOps(state, record, next, context);
+      return {
+        steps: [
+          { ops: [updateOp(volumeRecords, record, next), ...guard, ...(isAbandoning ? evictions : growth)], notes },
+        ],
+      };
     }
     if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
     const later = requeueAfterMs < Infinity && { requeueAfterMs };
@@ -164,6 +174,9 @@ function keysOf(state: State, { type, key, object }: Change): readonly string[] 
       return keysOfAll(state, volumeRecords);
     case resources.leases:
       return type === 'DELETED' ? leasedVolumesOf(object).map(recordKey) : [];
+    case resources.resourceQuotas:
+    case limitRanges:
+      return list<PersistentVolumeClaim>(state, storage.claims, namespace).filter(growsByItself).flatMap(recordsOf);
     case storage.claims:
       return recordsOf(object as PersistentVolumeClaim);
     case volumeTasks:
@@ -201,7 +214,11 @@ function factsOf(
     wallMs: nowWallMs,
     redundancy:
       typeof redundancy === 'string' ? { copies: record.wantedCopies, minCopies: record.requiredCopies } : redundancy,
-    requestedBytes: claim === null ? 0 : copySize(requestedSize(claim)),
+    // A salvaged copy may be from before the volume grew.
+    requestedBytes: claim === null ? 0 : copySize(heldSize(claim)),
+    growsMounted: supports(state, 'mounted-growth'),
+    ...(claim !== null && growsByItself(claim) && { autoGrowBytesMax: () => allowedBytes(state, claim) }),
+    mayRestartPods: () => mayRestartPods(state, claim),
     isDeleted: volume !== null && claim === null && awaitsCopyDeletion(volume),
     users: usersOf(state, claim),
     selectedNode: claim?.metadata.annotations?.[selectedNodeAnnotation] ?? null,
@@ -213,6 +230,22 @@ function factsOf(
     isScrubbing: (node) => isScrubbing(state, node),
     newKey: () => bytesToHex(newSecret(newUid)),
   };
+}
+
+/** What must be written together with a step of the volume's growth. */
+function growthOps(
+  state: State,
+  record: VolumeRecord,
+  next: VolumeRecord,
+  { nowWallMs }: ReconcileContext,
+): readonly Op[] {
+  const claim = claimOf(state, volumeOf(state, record.metadata.name));
+  if (claim === null) return [];
+  if (targetBytes(next) > targetBytes(record)) return chargingOps(state, claim, next);
+  if (!next.attachment?.isRemounting || record.attachment?.isRemounting) return [];
+  return scheduledPodsOf(state, claim)
+    .filter(({ metadata }) => next.attachment?.pods.includes(metadata.uid))
+    .flatMap((pod) => deletion(resources.pods, pod, { nowWallMs }) ?? []);
 }
 
 function evictionsOf(state: State, record: VolumeRecord, { nowWallMs }: ReconcileContext): readonly Op[] {

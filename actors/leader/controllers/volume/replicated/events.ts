@@ -12,9 +12,9 @@ import { suspicions, unconfirmedText } from '../../../../../cluster/state/volume
 import type { Note } from '../../controller.ts';
 import { noteOf } from '../../pod-creation.ts';
 import { warningOf } from '../../steps.ts';
-import { nodesTooFull } from './attachment.ts';
 import { isUsable } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { automaticSize, nodesTooFull, tightestBound } from './growth.ts';
 import { outcomeOfVote } from './votes.ts';
 
 export function changeNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
@@ -47,6 +47,10 @@ function mountNotes(subject: KubeObject, before: VolumeRecord, after: VolumeReco
   const { damage, attachment } = after;
   if (damage && damage !== before.damage)
     return [warningOf(subject, 'FileSystemDamaged', `The volume can't be used: ${damage}`)];
+  if (attachment?.isRemounting && !before.attachment?.isRemounting)
+    return [
+      noteOf(subject, 'RestartingPods', `Restarting the pods to grow the volume: ${attachment.report?.growthRefusal}`),
+    ];
   if (before.damage && !damage)
     return [noteOf(subject, 'FileSystemRepaired', 'The file system was checked and repaired')];
   if (attachment?.isAbandoned !== true || before.attachment?.isAbandoned === true) return [];
@@ -109,9 +113,8 @@ export function standingNotes(
   if (tooFull.length > 0)
     notes.push(warningOf(subject, 'VolumeResizeFailed', `There is not enough free space on ${tooFull.join(', ')}`));
   if (facts.requestedBytes > record.sizeBytes && facts.isCopyingPoint?.() === true)
-    notes.push(
-      warningOf(subject, 'VolumeResizeDelayed', 'It grows at the first mount after its restore point is copied'),
-    );
+    notes.push(warningOf(subject, 'VolumeResizeDelayed', 'It grows once its restore point is copied'));
+  notes.push(...fillingNotes(subject, record, facts));
   const usable = record.copies.filter((copy) => isUsable(copy, facts));
   if (record.phase !== 'blocked' || record.checkpoint === 0 || record.unconfirmed) return notes;
   if (!usable.some(({ inSync }) => inSync)) {
@@ -127,6 +130,16 @@ export function standingNotes(
     );
   }
   return notes;
+}
+
+function fillingNotes(subject: KubeObject, record: VolumeRecord, facts: VolumeFacts): readonly Note[] {
+  const bound = tightestBound(record, facts);
+  if (bound === null || record.reservingBytes || automaticSize(record, facts) > record.sizeBytes) return [];
+  const cause =
+    bound.node === null
+      ? "its namespace's quota or LimitRange allows no more"
+      : `the disk of node ${bound.node} must keep room for others`;
+  return [warningOf(subject, 'VolumeResizeFailed', `The volume is filling, but can't grow, because ${cause}`)];
 }
 
 function unavailableText(record: VolumeRecord): string {

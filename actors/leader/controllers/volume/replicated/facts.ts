@@ -14,6 +14,12 @@ export interface VolumeFacts {
   isCopyingPoint?(): boolean;
   readonly wallMs: number;
   readonly requestedBytes: number;
+  /** Every node can grow a mounted volume, or say that its kernel refuses. */
+  readonly growsMounted?: boolean;
+  /** The largest size that its namespace allows. Unset unless it may grow by itself. */
+  autoGrowBytesMax?(): number;
+  /** Whether Shoal may restart its pods to grow it, and they would all be replaced. */
+  mayRestartPods?(): boolean;
   /** Its claim is gone, and its reclaim policy is Delete. */
   readonly isDeleted: boolean;
   /** The scheduled pods that use its claim and have not ended, oldest first. */

@@ -40,6 +40,7 @@ import {
 import type { EpochPlan } from './epochs.ts';
 import { isUsable, withCopies } from './facts.ts';
 import type { VolumeFacts } from './facts.ts';
+import { reviewGrowth, reviewRemount } from './growth.ts';
 import { advanceLearners, startLearners } from './learners.ts';
 import { retire, reviewPlacement } from './placement.ts';
 import { withRecoveries } from './recovery.ts';
@@ -68,6 +69,8 @@ export function reviewVolume(before: VolumeRecord, facts: VolumeFacts): VolumeRe
     withDamage,
     reviewReach,
     reviewAttachment,
+    reviewGrowth,
+    reviewRemount,
     reviewWriteMode,
     reviewPlacement,
     withoutDeparted,

@@ -10,12 +10,14 @@ import { isInMaintenance, restartAnnotation } from '../../../../../cluster/objec
 import { reportOf } from '../../../../../cluster/objects/network/path-report.ts';
 import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
 import { isEnded, isTerminating } from '../../../../../cluster/objects/kinds/pod-state.ts';
-import { isHandingOver } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import { composeServiceOf } from '../../../../../cluster/objects/records/projects/project-runs.ts';
+import { growsByItself, isHandingOver } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   copyOn,
   inSyncSet,
   isComparing,
   storageNodeKey,
+  targetBytes,
   volumeRecords,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { StorageNode, VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
@@ -42,9 +44,7 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
   const node = get<Node>(state, objectKey(resources.nodes, '', name)),
     report = get<StorageNode>(state, storageNodeKey(name));
   const promisedBytes = (): number =>
-    list<VolumeRecord>(state, volumeRecords)
-      .filter(({ copies }) => copies.some((copy) => copy.node === name && copy.run === null))
-      .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    list<VolumeRecord>(state, volumeRecords).reduce((sum, record) => sum + bytesToAllocate(record, name), 0);
   const paths = node === null ? [] : (reportOf(node)?.paths ?? []);
   return {
     name,
@@ -58,6 +58,14 @@ export function nodeFacts(state: State, name: string, nowWallMs: number = Infini
     flushUs: report?.flushUs ?? null,
     cutFrom: paths.filter(({ fault }) => fault === 'Unreachable').map((path) => path.node),
   };
+}
+
+/** What the node has yet to take from its disk, to create the volume's copy or to grow it. */
+function bytesToAllocate(record: VolumeRecord, node: string): number {
+  const copy = copyOn(record, node);
+  if (copy === undefined) return 0;
+  if (copy.run === null) return targetBytes(record);
+  return copy.report?.reservedBytes === record.reservingBytes ? 0 : targetBytes(record) - record.sizeBytes;
 }
 
 /** While its host shuts down, a copy that writes can't do without goes on serving the pods that are stopping there. */
@@ -129,6 +137,16 @@ export function canMovePodsTo(state: State, pods: readonly Pod[], name: string):
   return (
     pods.every((pod) => isReplaced(pod) && misfitsOf(pod, node, labels).length === 0) &&
     shortageFor([...together], node) === null
+  );
+}
+
+/** A claim that was expanded with kubectl waits for its owner to restart the pods, as in Kubernetes. */
+export function mayRestartPods(state: State, claim: PersistentVolumeClaim | null): boolean {
+  const isReplaced = (pod: Pod): boolean =>
+    ['ReplicaSet', 'StatefulSet', 'DaemonSet'].includes(controllerOf(pod)?.kind ?? '');
+  const isAutomatic = claim !== null && growsByItself(claim);
+  return scheduledPodsOf(state, claim).every(
+    (pod) => isReplaced(pod) && (isAutomatic || composeServiceOf(pod) !== undefined),
   );
 }
 

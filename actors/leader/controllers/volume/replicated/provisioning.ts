@@ -1,10 +1,7 @@
-// Provisions and expands the PersistentVolumes of replicated claims.
+// Provisions the PersistentVolumes of replicated claims.
 
-import { sameContent } from '../../../../../cluster/canonical.ts';
-import { withCondition } from '../../../../../cluster/objects/conditions.ts';
-import { withAt, withoutAt } from '../../../../../cluster/objects/fields.ts';
 import { provisionedByAnnotation } from '../../../../../cluster/objects/kinds/local-data.ts';
-import { createOp, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
+import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
 import {
   copiesAnnotation,
   copySize,
@@ -20,22 +17,17 @@ import {
   volumeRecords,
 } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { StorageNode } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
-import { requestedSize, storage, topologyOf, volumeProtection } from '../../../../../cluster/objects/kinds/storage.ts';
+import { requestedSize, topologyOf, volumeProtection } from '../../../../../cluster/objects/kinds/storage.ts';
 import type {
   PersistentVolume,
   PersistentVolumeClaim,
   StorageClass,
 } from '../../../../../cluster/objects/kinds/storage.ts';
-import { rfc3339 } from '../../../../../cluster/objects/values/time.ts';
 import { list } from '../../../../../cluster/state/query.ts';
-import { recordOf } from '../../../../../cluster/state/volumes/replicated-volumes.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
 import { unfinishedTask } from '../../../../../cluster/state/backups/volume-tasks.ts';
 import type { Op } from '../../../../../cluster/state/types.ts';
-import { nothing } from '../../controller.ts';
-import type { ReconcileContext, Reconciliation } from '../../controller.ts';
-import { noteOf } from '../../pod-creation.ts';
-import { writeOne } from '../../steps.ts';
+import type { ReconcileContext } from '../../controller.ts';
 import { boundVolume } from '../binding.ts';
 import { candidatesFor } from './observe.ts';
 import { hasRoom, initialRequirement } from './placement.ts';
@@ -119,39 +111,4 @@ export function newReplicatedVolume(
     volume: boundVolume(volume, claim, nowWallMs),
     ops: [createOp(volumeRecords, { ...record, ...(layout && { layout }) })],
   };
-}
-
-const resizePending = 'FileSystemResizePending';
-
-/** The copies and the file system grow the next time that the volume is mounted. The claim shows how far that is. */
-export function expandReplicatedClaim(
-  state: State,
-  claim: PersistentVolumeClaim,
-  volume: PersistentVolume,
-  nowWallMs: number,
-): Reconciliation {
-  const size = requestedSize(claim),
-    record = recordOf(state, volume.metadata.name);
-  if (record === null) return nothing;
-  const others = (claim.status?.conditions ?? []).filter(({ type }) => type !== resizePending);
-  if (record.formattedBytes < copySize(size)) {
-    const message = 'Waiting for user to (re-)start a pod to finish file system resize of volume on node.';
-    const conditions = withCondition(
-      claim.status?.conditions,
-      { type: resizePending, status: 'True', message },
-      rfc3339(nowWallMs),
-    );
-    if (sameContent(conditions, claim.status?.conditions)) return nothing;
-    const next = withAt(claim, 'status.conditions', conditions);
-    return writeOne(
-      updateOp(storage.claims, claim, next),
-      noteOf(claim, 'FileSystemResizeRequired', 'Restart the pod to grow the volume'),
-    );
-  }
-  const done = others.length > 0 ? withAt(claim, 'status.conditions', others) : withoutAt(claim, 'status.conditions');
-  const ops = [
-    updateOp(storage.volumes, volume, withAt(volume, 'spec.capacity.storage', size)),
-    updateOp(storage.claims, claim, withAt(done, 'status.capacity.storage', size)),
-  ];
-  return { steps: [{ ops, notes: [noteOf(claim, 'FileSystemResizeSuccessful', `Resized the volume to ${size}`)] }] };
 }

@@ -2,7 +2,7 @@
 
 import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
-import { claimKey, classNameOf, requestedSize } from '../../../../../cluster/objects/kinds/storage.ts';
+import { claimKey, classNameOf, heldSize } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { createOp, deleteOp, keyOf, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
@@ -53,7 +53,7 @@ export function restorePoint(
     if (found === null || only?.includes(claim) === false) return [];
     const template = {
       className: classNameOf(found),
-      size: requestedSize(found),
+      size: heldSize(found),
       accessModes: [],
       labels: {},
       annotations: {},

@@ -4,6 +4,7 @@ import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
 import { sharedGuardsOf } from '../../../../core/site-options.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
+import { sizeLimitsOf } from '../../../../../cluster/state/volumes/size-limits.ts';
 import { whoMayList } from '../callers.ts';
 import { statusFor } from '../cluster/observers.ts';
 import { isolationOf } from './closing-routes.ts';
@@ -26,6 +27,7 @@ export const siteRoutes: readonly Route[] = [
     handle: reading(({ core, params, request }) =>
       json({
         ...deployFactsOf(core.state, params.namespace),
+        sizeLimits: sizeLimitsOf(core.state, params.namespace),
         sharedMiddlewares: sharedGuardsOf(core.state),
         user: request.user?.name,
         isolation: isolationOf(core.state, params.namespace),

@@ -14,7 +14,7 @@ import {
   classNameOf,
   localProvisioner,
   localVolumeOf,
-  requestedSize,
+  heldSize,
   selectedNodeAnnotation,
   storage,
 } from '../../../../../cluster/objects/kinds/storage.ts';
@@ -102,7 +102,7 @@ function planReplace(
   const source: RestoreSource = { repository: request.repository, snapshot: request.snapshot };
   const volume = boundVolumeOf(state, claim);
   const settings = volume === null ? request.volume : settingsOf(volume);
-  const sizes = [requestedSize(claim), request.template.size] as const;
+  const sizes = [heldSize(claim), request.template.size] as const;
   const task: ReplaceTask = {
     ...newTaskFields(taskNameFor('move', uid), birth()),
     action: 'replace',

@@ -51,6 +51,7 @@ async function deploy(services, from = { after: [] }, options = {}) {
     before: [],
     inContainers: [],
     prune: false,
+    level: 11,
     ...options,
   });
   const written = objectsOf(plan).map((object) => ({
@@ -210,7 +211,7 @@ test('a renamed service takes over its ports', async () => {
   assert.equal(steps[1].details, ['it gives up port 8080/TCP']);
 });
 
-test('a replicated volume grows by a restart of all its users', async () => {
+test('below feature level 12, a replicated volume grows by a restart of all its users', async () => {
   const services = { a: service('plain', named('x')), b: service('plain', named('x')) },
     volumes = { x: { 'x-shoal': { size: '3Gi' } } };
   const first = await deploy(services),
