@@ -17,14 +17,14 @@ export interface LoneVolume {
   must(call: string, fields?: object): Promise<{ status: StorageStatus }>;
   status(): Promise<StorageStatus>;
   /** Starts a new writer, the daemon that sends the volume's I/O to its copies, with the next epoch number. */
-  startWriter(writeThrough: boolean): Promise<void>;
+  startWriter(writeThrough: boolean, sizeBytes?: number): Promise<void>;
   /** Starts the volume's daemons, formats and mounts its block device, and resolves to the mounted directory. */
   attach(writeThrough: boolean, mountFields?: object): Promise<string>;
   detach(): Promise<void>;
 }
 
 const volume = 'pvc-lone';
-const sizeBytes = 32 * 2 ** 20;
+export const firstBytes = 32 * 2 ** 20;
 let epoch = 0;
 
 /**
@@ -38,7 +38,7 @@ export function loneVolume(dir: string): LoneVolume {
   const must: LoneVolume['must'] = (call, fields) => client.must({ call, volume, ...fields });
   const status = async (): Promise<StorageStatus> => (await must('status')).status;
 
-  async function startWriter(writeThrough: boolean): Promise<void> {
+  async function startWriter(writeThrough: boolean, sizeBytes = firstBytes): Promise<void> {
     epoch += 1;
     const key = randomBytes(32).toString('hex');
     await must('open-store', { copy: 'copy', sizeBytes, create: true });

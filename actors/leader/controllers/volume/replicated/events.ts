@@ -109,7 +109,7 @@ export function standingNotes(
     { name } = volume.metadata;
   if (typeof redundancy === 'string')
     notes.push(warningOf(volume, 'InvalidAnnotation', `Its annotations are ignored: ${redundancy}`));
-  const tooFull = facts.requestedBytes > record.sizeBytes ? nodesTooFull(record, facts) : [];
+  const tooFull = facts.requestedBytes > record.sizeBytes && !record.reservingBytes ? nodesTooFull(record, facts) : [];
   if (tooFull.length > 0)
     notes.push(warningOf(subject, 'VolumeResizeFailed', `There is not enough free space on ${tooFull.join(', ')}`));
   if (facts.requestedBytes > record.sizeBytes && facts.isCopyingPoint?.() === true)
