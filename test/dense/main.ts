@@ -1,8 +1,10 @@
 // The dense test of the replicated volumes' protocol. See docs/internals/volumes.md.
 //
-//     npm run search -- dense [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--once] [--mutant NAME] [--trace]
+//     npm run search -- dense [--seeds 1..20] [--shape three,witness,five] [--theme rot,sector,…] [--fault grow,…]
+//                             [--once] [--mutant NAME] [--trace]
 //
 // Each seed runs with every shape and theme, or `--once` with the next in turn.
+// With `--fault`, every run has those ordinary faults.
 // With a mutant, the first failure ends the run.
 
 import { parseArgs } from 'node:util';
@@ -16,6 +18,7 @@ const { values: flags } = parseArgs({
     seeds: { type: 'string', default: '1..20' },
     shape: { type: 'string' },
     theme: { type: 'string' },
+    fault: { type: 'string' },
     once: { type: 'boolean' },
     trace: { type: 'boolean' },
     mutant: { type: 'string' },
@@ -28,6 +31,7 @@ if (flags.mutant !== undefined) {
 }
 // These load the product, so they come after its mutant.
 const { shapes } = await import('./cluster.ts');
+const { ordinaryFaults } = await import('./faults.ts');
 const { runSeed, themes } = await import('./seed.ts');
 
 function refuse(message: string): never {
@@ -35,7 +39,7 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-function chosen<Name extends string>(flag: 'shape' | 'theme', known: readonly Name[]): Name[] {
+function chosen<Name extends string>(flag: 'shape' | 'theme' | 'fault', known: readonly Name[]): Name[] {
   const names = (flags[flag]?.split(',') ?? known) as Name[];
   return names.every((name) => known.includes(name)) ? names : refuse(`--${flag} takes some of ${known.join()}`);
 }
@@ -46,8 +50,9 @@ function* runs(): Generator<Run> {
   const kinds = chosen('shape', Object.keys(shapes) as Run['shape'][]).flatMap((shape) =>
     chosen('theme', themes).map((theme) => ({ shape, theme })),
   );
+  const faults = flags.fault === undefined ? [] : chosen('fault', Object.keys(ordinaryFaults));
   for (let seed = Number(first); seed <= Number(last); seed += 1)
-    for (const kind of flags.once ? [kinds[seed % kinds.length]] : kinds) yield { seed, ...kind };
+    for (const kind of flags.once ? [kinds[seed % kinds.length]] : kinds) yield { seed, faults, ...kind };
 }
 
 const tally = newTally();
@@ -60,7 +65,8 @@ for (const run of runs()) {
     continue;
   }
   failed += 1;
-  console.log(`FAILED --seeds ${run.seed} --shape ${run.shape} --theme ${run.theme}: ${failure}`);
+  const fault = flags.fault === undefined ? '' : ` --fault ${flags.fault}`;
+  console.log(`FAILED --seeds ${run.seed} --shape ${run.shape} --theme ${run.theme}${fault}: ${failure}`);
   if (flags.mutant !== undefined) break;
 }
 

@@ -20,19 +20,21 @@ export interface Run {
   readonly seed: number;
   readonly shape: keyof typeof shapes;
   readonly theme: (typeof themes)[number];
+  /** Ordinary faults that it has besides those that its seed draws. */
+  readonly faults?: readonly string[];
 }
 
 const minute = 60_000;
 
 /** Returns the first check that has failed, with its cause, or null. */
-export function runSeed({ seed, shape, theme }: Run, tally: Tally, print?: (line: string) => void): string | null {
+export function runSeed({ seed, shape, theme, faults = [] }: Run, tally: Tally, print?: (line: string) => void): string | null {
   const random = createRandom(seed);
   const trace = (text: string): void => print?.(`${(cluster.clock.nowMs() / 1_000).toFixed(2).padStart(8)} ${text}`);
   const oracle = createOracle(() => cluster, tally, trace);
   const gapMsMax = pick(random, [4_000, 15_000, 40_000]);
   /** How often a step of the protocol is followed by a fault at once. */
   const ambushPercent = pick(random, [0, 5, 15]);
-  const kinds = ['power', ...Object.keys(ordinaryFaults).filter(() => random.chance(1, 3))];
+  const kinds = ['power', ...Object.keys(ordinaryFaults).filter(() => random.chance(1, 3)), ...faults];
   let isStormy = false;
   const observer: Observer = {
     witness: oracle.witness,
