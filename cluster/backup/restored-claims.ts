@@ -6,12 +6,11 @@ import { withAt } from '../objects/fields.ts';
 import { keyOf, resources } from '../objects/objects.ts';
 import { keepingOf } from '../objects/kinds/kept-volumes.ts';
 import type { Birth } from '../objects/objects.ts';
-import { isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
+import { heldSize, isReplicatedVolume } from '../objects/kinds/replicated-class.ts';
 import {
   claimKey,
   classKey,
   classNameOf,
-  heldSize,
   localVolumeOf,
   selectedNodeAnnotation,
   storage,

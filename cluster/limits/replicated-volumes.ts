@@ -18,6 +18,8 @@ export const replicatedLimits = {
   /** From this share on, it is also filling if its present rate would fill it within this time. Growing takes seconds. */
   fillingFastShare: 1 / 3,
   fillingFastMs: 20_000,
+  /** Pods restart for a growth that nobody asked for only from this share on, because their work might have fitted. */
+  nearlyFullShare: 0.95,
   /** The shortest time over which that rate is measured. */
   fillRateMsMin: 500,
   /** It counts as filling for at least this long, so that bursts don't flood the log. */

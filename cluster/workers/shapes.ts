@@ -94,6 +94,7 @@ export const isAttachmentReport = orNull(
     flushed: count,
     cleanEpoch: optional(count),
     roundTripUs: optional(count),
+    isNearlyFull: optional(flag),
     isFilling: optional(flag),
     grownBytes: optional(count),
     growthRefusal: optional(text),

@@ -27,7 +27,11 @@ export interface Run {
 const minute = 60_000;
 
 /** Returns the first check that has failed, with its cause, or null. */
-export function runSeed({ seed, shape, theme, faults = [] }: Run, tally: Tally, print?: (line: string) => void): string | null {
+export function runSeed(
+  { seed, shape, theme, faults = [] }: Run,
+  tally: Tally,
+  print?: (line: string) => void,
+): string | null {
   const random = createRandom(seed);
   const trace = (text: string): void => print?.(`${(cluster.clock.nowMs() / 1_000).toFixed(2).padStart(8)} ${text}`);
   const oracle = createOracle(() => cluster, tally, trace);

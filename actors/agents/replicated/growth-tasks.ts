@@ -6,7 +6,7 @@ import { targetBytes } from '../../../cluster/objects/records/volumes/replicated
 import type { AttachmentReport, VolumeRecord } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeUse } from '../../../cluster/objects/records/volumes/volume-use.ts';
 import { attachmentHere, copyHere } from './view.ts';
-import type { DeviceMemory, Memory, Task, View } from './view.ts';
+import type { Memory, Task, View } from './view.ts';
 
 export const growthTasks = (view: View): readonly Task[] => [...reserveTasks(view), ...growTasks(view)];
 
@@ -69,26 +69,32 @@ export function withFillObserved(view: View): Memory {
   return { ...memory, device: { ...memory.device, fill } };
 }
 
-function isFilling(
-  { usedBytes, availableBytes, inodesUsed = 0, inodesFree = 1 }: VolumeUse,
-  bytesPerMs: number,
-): boolean {
+const spaceShare = ({ usedBytes, availableBytes }: VolumeUse): number => usedBytes / (usedBytes + availableBytes);
+
+/** Of its space or its inodes, whichever is fuller. */
+function usedShare(use: VolumeUse): number {
+  const { inodesUsed = 0, inodesFree = 1 } = use;
+  return Math.max(spaceShare(use), inodesUsed / (inodesUsed + inodesFree));
+}
+
+function isFilling(use: VolumeUse, bytesPerMs: number): boolean {
   const { fillingShare, fillingFastShare, fillingFastMs } = replicatedLimits;
-  const share = usedBytes / (usedBytes + availableBytes);
-  if (share >= fillingShare || inodesUsed / (inodesUsed + inodesFree) >= fillingShare) return true;
-  return share >= fillingFastShare && bytesPerMs * fillingFastMs >= availableBytes;
+  if (usedShare(use) >= fillingShare) return true;
+  return spaceShare(use) >= fillingFastShare && bytesPerMs * fillingFastMs >= use.availableBytes;
 }
 
 export function growthReport(
+  { memory, status, nowMs }: View,
   { sizeBytes, formattedBytes }: VolumeRecord,
-  { fill, grownBytes, growthRefusal }: DeviceMemory,
-  nowMs: number,
-): Pick<AttachmentReport, 'isFilling' | 'grownBytes' | 'growthRefusal'> {
+): Pick<AttachmentReport, 'isFilling' | 'isNearlyFull' | 'grownBytes' | 'growthRefusal'> {
+  const { fill, grownBytes, growthRefusal } = memory.device;
+  const use = status.front?.use;
   // What was measured before the file system reached the copies' size must not make them grow again.
   const isCurrent = formattedBytes === sizeBytes && fill?.sizeBytes === sizeBytes;
+  const isNearlyFull = use !== undefined && usedShare(use) >= replicatedLimits.nearlyFullShare;
   return {
     ...(isCurrent && nowMs < fill.fillingUntilMs && { isFilling: true }),
     ...(grownBytes !== undefined && { grownBytes }),
-    ...(growthRefusal !== undefined && { growthRefusal }),
+    ...(growthRefusal !== undefined && { growthRefusal, ...(isNearlyFull && { isNearlyFull }) }),
   };
 }

@@ -144,7 +144,7 @@ function attachmentReport(view: View, record: VolumeRecord): AttachmentReport {
     ...(roundTripUs !== undefined && { roundTripUs }),
     ...(front?.writeThroughProblem && { writeThroughProblem: front.writeThroughProblem }),
     ...(isStalled(view) && { isStalled: true }),
-    ...growthReport(record, device, view.nowMs),
+    ...growthReport(view, record),
     ...(device.isDamaged === true && { isDamaged: true }),
     ...silentField(view, record, known?.silent),
     ...(isChecked(record) && state === 'released' && cleanEpoch !== undefined && { cleanEpoch }),

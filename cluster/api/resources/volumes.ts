@@ -2,7 +2,7 @@
 // Source: Kubernetes, pkg/apis/core/validation (ValidatePersistentVolumeSpec,
 // ValidatePersistentVolumeClaimSpec, their updates), core/v1 defaults, printPersistentVolume.
 
-import { growsByItself, replicatedClassName } from '../../objects/kinds/replicated-class.ts';
+import { autoGrowAnnotation, growsByItself, replicatedClassName } from '../../objects/kinds/replicated-class.ts';
 import { withFinalizer } from '../../objects/finalizers.ts';
 import { compareQuantities } from '../../objects/quantity.ts';
 import type { Asker, Resource } from '../model/resource.ts';
@@ -268,10 +268,10 @@ function validateClaimUpdate(errors: Errors, one: KubeObject, old: KubeObject): 
 
 /**
  * `order` compares the new request with the capacity. A replicated claim may also go back to its capacity, and one that
- * grows by itself to any size: a restore raises its request, and its first manifest must still apply.
+ * may have grown by itself to any size: a restore raises its request, and its first manifest must still apply.
  */
 function mayLowerRequest(old: KubeObject, order: number): boolean {
-  if (order > 0 || growsByItself(old)) return true;
+  if (order > 0 || old.metadata.annotations?.[autoGrowAnnotation] !== undefined) return true;
   return order === 0 && textAt(old, 'spec.storageClassName') === replicatedClassName;
 }
 

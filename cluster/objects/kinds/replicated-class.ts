@@ -1,9 +1,9 @@
 // The StorageClass `replicated`, its parameters, and the PersistentVolumes that it provisions.
 
 import { replicatedLimits } from '../../limits/replicated-volumes.ts';
-import { quantityValue } from '../quantity.ts';
-import { awaitsDataDeletion } from './storage.ts';
-import type { PersistentVolume } from './storage.ts';
+import { compareQuantities, quantityValue } from '../quantity.ts';
+import { awaitsDataDeletion, classNameOf, requestedSize } from './storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from './storage.ts';
 import type { KubeObject, Node } from '../types.ts';
 import { shoalKey } from '../keys.ts';
 
@@ -90,4 +90,11 @@ export const awaitsCopyDeletion = (volume: PersistentVolume): boolean =>
 export function copySize(quantity: string): number {
   const { sizeBytesMin, sizeStepBytes } = replicatedLimits;
   return Math.max(sizeBytesMin, Math.ceil((quantityValue(quantity) ?? 0) / sizeStepBytes) * sizeStepBytes);
+}
+
+/** The size that a new volume needs for the claim's data. A replicated one may have grown beyond its request. */
+export function heldSize(claim: PersistentVolumeClaim): string {
+  const capacity = claim.status?.capacity?.['storage'] ?? '0';
+  const mayHaveGrown = growsByItself(claim) || classNameOf(claim) === replicatedClassName;
+  return mayHaveGrown && (compareQuantities(capacity, requestedSize(claim)) ?? 0) > 0 ? capacity : requestedSize(claim);
 }

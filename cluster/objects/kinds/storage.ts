@@ -127,12 +127,6 @@ export function topologyOf({ allowedTopologies = [] }: StorageClass): NodeSelect
 
 export const requestedSize = (claim: PersistentVolumeClaim): string =>
   claim.spec.resources?.requests?.['storage'] ?? '0';
-
-/** The size that a volume needs to hold the claim's data. It exceeds the request once the claim has grown by itself. */
-export function heldSize(claim: PersistentVolumeClaim): string {
-  const capacity = claim.status?.capacity?.['storage'] ?? '0';
-  return (compareQuantities(capacity, requestedSize(claim)) ?? 0) > 0 ? capacity : requestedSize(claim);
-}
 export const volumeSize = (volume: PersistentVolume): string => volume.spec.capacity?.['storage'] ?? '0';
 
 /** Whether the volume's claimRef names this claim. A reference without a uid reserves the volume by name. */

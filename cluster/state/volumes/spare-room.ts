@@ -1,4 +1,4 @@
-// How much of a disk Shoal may reserve for a replicated volume without being asked to.
+// How much of a disk Shoal may reserve for a new replicated volume without being asked to.
 
 import { replicatedLimits } from '../../limits/replicated-volumes.ts';
 

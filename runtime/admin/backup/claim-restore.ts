@@ -1,7 +1,7 @@
 // Asks the cluster to fill a claim from a backup, and follows that work.
 
-import { autoGrowAnnotation, growsByItself } from '../../../cluster/objects/kinds/replicated-class.ts';
-import { claimKey, classNameOf, heldSize } from '../../../cluster/objects/kinds/storage.ts';
+import { autoGrowAnnotation, growsByItself, heldSize } from '../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey, classNameOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import { settingsOf } from '../../../cluster/objects/records/backups/volume-settings.ts';
 import {

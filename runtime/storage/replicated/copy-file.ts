@@ -157,7 +157,8 @@ export async function reserve(file: string, sizeBytes: number): Promise<void> {
 
 /** Reserves room for the copy to grow, or gives it back. It never takes what `freeBytes` leaves to others. */
 export async function reserveExactly(home: string, file: string, sizeBytes: number): Promise<void> {
-  // Truncating a file to its own length frees the blocks beyond its end.
+  // Truncating a file to its own length frees the blocks beyond its end. The caller must keep `serve` from extending
+  // the file meanwhile.
   const release = (): Promise<string> => tool('truncate', '--no-create', '--size', '+0', file);
   await release();
   const addedBytes = sizeBytes - ((await sizeOf(file)) ?? 0);

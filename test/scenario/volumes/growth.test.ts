@@ -192,7 +192,11 @@ test('a compose volume without a size grows, if need be behind a handover, and i
     const isHeld = () =>
       list(state(), 'core/services', 'shop').some(({ metadata }) => metadata.annotations?.['shoal.dev/handover']);
     for (const engine of shop.engines) engine.growthRefusal = 'the kernel refuses';
-    fill(world, shop.record, () => 1.9 * gibibyte);
+    const first = shop.pods();
+    fill(world, shop.record, () => 1.8 * gibibyte);
+    await shop.sleep(10_000);
+    assert.equal([shop.record().sizeBytes, shop.pods()], [4 * gibibyte, first], 'its work might still fit');
+    fill(world, shop.record, () => 1.95 * gibibyte);
     assert.ok(await within(20_000, isHeld));
     assert.ok(await within(60_000, () => shop.record().formattedBytes === 4 * gibibyte && !isHeld()));
     const pods = shop.pods();

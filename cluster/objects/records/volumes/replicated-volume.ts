@@ -393,8 +393,10 @@ export interface AttachmentReport {
   /** `message` is about damage to the file system. */
   readonly isDamaged?: boolean;
   readonly silent?: SilentStores;
-  /** The file system is nearly full, or soon will be. */
+  /** The file system is mostly full, or soon will be. */
   readonly isFilling?: true;
+  /** Writes are about to fail. Reported only with `growthRefusal`. */
+  readonly isNearlyFull?: true;
   /** The size to which the file system has grown while mounted. */
   readonly grownBytes?: number;
   /** Why the kernel can't grow the file system while it is mounted. */

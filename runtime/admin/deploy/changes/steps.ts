@@ -1,7 +1,7 @@
 // Says what a plan does to a service, and which data the service will see.
 
 import { at, textAt, textsAt } from '../../../../cluster/objects/fields.ts';
-import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { autoGrowAnnotation, replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { hostsOf, routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
@@ -278,9 +278,10 @@ function mountLines(situation: Situation, { target, claim, hostPath, subPath }: 
         ),
     ];
   if (kind !== 'anonymous' || existing !== undefined) return [`${target}: ${what}`];
+  const limit = wanted?.metadata.annotations?.[autoGrowAnnotation] === 'true' ? '' : `limits it to ${size}, `;
   const price =
     textAt(wanted, 'spec.storageClassName') === replicatedClassName
-      ? `limits it to ${size}, stops the service when the cluster loses its quorum,`
+      ? `${limit}stops the service when the cluster loses its quorum${limit && ','}`
       : 'ties the service to one node';
   return [
     `${target}: ${what}, which only this replica mounts`,

@@ -179,7 +179,7 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     for (const claim of options.growing.filter(({ metadata }) => claimsNamedBy(workload).includes(metadata.name))) {
       const size = textAt(claim, 'spec.resources.requests.storage');
       if ((compareQuantities(textAt(await client.get(claim), 'status.capacity.storage'), size) ?? -1) < 0)
-        return { state: 'stuck', text: `the volume ${claim.metadata.name} has not grown to ${size}` };
+        return { state: 'waiting', text: `the volume ${claim.metadata.name} has not grown to ${size} yet` };
     }
     return verdict;
   }

@@ -19,11 +19,7 @@ import { extensionOf } from './keys.ts';
 import { nfsExportOf, nfsSize, nfsVolumeOf } from './nfs.ts';
 import type { ComposeService, Project } from './project.ts';
 import { singleCopyAnnotation } from '../../../../cluster/objects/kinds/local-data.ts';
-import {
-  autoGrowAnnotation,
-  dataJournalAnnotation,
-  replicatedClassName,
-} from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { autoGrowAnnotation, dataJournalAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { networkOwnerOf } from './project.ts';
 import { shoalKey } from '../../../../cluster/objects/keys.ts';
 
@@ -96,7 +92,8 @@ export function claimOf(
       `the volume has the class ${existing.className}; remove this key, or see \`shoal volume move\``,
     );
   const className = existing === undefined ? (asked ?? surroundings.className) : existing.className;
-  const growsByItself = extension['size'] === undefined && className === replicatedClassName && !share;
+  // A local volume ignores this, but may become a replicated one.
+  const growsByItself = extension['size'] === undefined && asked !== 'local' && !share;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',

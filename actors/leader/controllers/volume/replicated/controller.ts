@@ -17,6 +17,7 @@ import {
   awaitsCopyDeletion,
   copySize,
   growsByItself,
+  heldSize,
   isReplicatedVolume,
   replicatedDataFinalizer,
   writeThroughOf,
@@ -32,7 +33,6 @@ import type { VolumeRecord } from '../../../../../cluster/objects/records/volume
 import {
   claimKey,
   claimNamesOf,
-  heldSize,
   selectedNodeAnnotation,
   storage,
   volumeKey,

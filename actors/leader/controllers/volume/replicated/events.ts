@@ -1,7 +1,12 @@
 // The events that tell a claim's owner what happens to its replicated volume.
 
 import { redundancyOf, minCopiesAnnotation } from '../../../../../cluster/objects/kinds/replicated-class.ts';
-import { copyOn, inSyncSet, isOpen } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
+import {
+  copyOn,
+  inSyncSet,
+  isOpen,
+  writeSet,
+} from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { VolumeRecord } from '../../../../../cluster/objects/records/volumes/replicated-volume.ts';
 import type { PersistentVolume } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject } from '../../../../../cluster/objects/types.ts';
@@ -28,12 +33,22 @@ export function changeNotes(subject: KubeObject, before: VolumeRecord, after: Vo
   const { overruled } = after;
   return [
     ...mountNotes(subject, before, after),
+    ...reservationNotes(subject, before, after),
     ...copyNotes(subject, before, after),
     ...suspicionNotes(subject, before, after),
     ...sectorNotes(subject, before, after),
     ...doubtNotes(subject, before, after),
     ...(overruled && overruled !== before.overruled ? [warningOf(subject, 'CopyOverruled', overruled)] : []),
   ];
+}
+
+function reservationNotes(subject: KubeObject, before: VolumeRecord, after: VolumeRecord): readonly Note[] {
+  if (!before.reservingBytes || after.reservingBytes || after.sizeBytes > before.sizeBytes) return [];
+  const nodes = writeSet(before)
+    .filter(({ report }) => report?.reservedBytes !== before.reservingBytes)
+    .map(({ node }) => node);
+  if (nodes.length === 0) return [];
+  return [warningOf(subject, 'VolumeResizeFailed', `The space to grow was not reserved on ${nodes.join(', ')}`)];
 }
 
 function doubtNotes(subject: KubeObject, before: VolumeRecord, { doubt, copies }: VolumeRecord): readonly Note[] {

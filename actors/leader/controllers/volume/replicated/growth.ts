@@ -20,7 +20,9 @@ export function reviewGrowth(record: VolumeRecord, facts: VolumeFacts): VolumeRe
   if (!isWanted || facts.hasWaited(`reserving ${reservingBytes}`, replicatedLimits.reserveTimeoutMs))
     return withoutReservation(record);
   const isReserved = isOpen(record) && writeSet(record).every(({ report }) => report?.reservedBytes === reservingBytes);
-  if (!isReserved) return record;
+  // The next epoch needs the peers of all these nodes, and writes wait for it.
+  const areUp = [attachment, ...writeSet(record)].every(({ node }) => facts.node(node).presence === 'up');
+  if (!isReserved || !areUp) return record;
   return { ...record, sizeBytes: reservingBytes, reservingBytes: null, attachment: { ...attachment, hasGrown: true } };
 }
 
@@ -80,6 +82,7 @@ export const awaitsRemount = ({ attachment, formattedBytes, sizeBytes }: VolumeR
 export function reviewRemount(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment } = record;
   if (attachment === null || attachment.isRemounting || attachment.pods.length === 0) return record;
-  if (!awaitsRemount(record) || !isOpen(record) || facts.mayRestartPods?.() !== true) return record;
+  const isNeeded = facts.requestedBytes > record.formattedBytes || attachment.report?.isNearlyFull === true;
+  if (!isNeeded || !awaitsRemount(record) || !isOpen(record) || facts.mayRestartPods?.() !== true) return record;
   return { ...record, attachment: { ...attachment, isRemounting: true } };
 }

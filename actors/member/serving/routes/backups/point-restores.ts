@@ -2,7 +2,8 @@
 
 import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
-import { claimKey, classNameOf, heldSize } from '../../../../../cluster/objects/kinds/storage.ts';
+import { heldSize } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import { claimKey, classNameOf } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { createOp, deleteOp, keyOf, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';

@@ -7,14 +7,17 @@ import { isDeleting } from '../../../../../cluster/objects/finalizers.ts';
 import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../../../cluster/objects/quantity.ts';
-import { isReplicatedVolume, replicatedProvisioner } from '../../../../../cluster/objects/kinds/replicated-class.ts';
+import {
+  heldSize,
+  isReplicatedVolume,
+  replicatedProvisioner,
+} from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   claimKey,
   classKey,
   classNameOf,
   localProvisioner,
   localVolumeOf,
-  heldSize,
   selectedNodeAnnotation,
   storage,
 } from '../../../../../cluster/objects/kinds/storage.ts';
