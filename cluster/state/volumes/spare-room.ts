@@ -3,10 +3,10 @@
 import { replicatedLimits } from '../../limits/replicated-volumes.ts';
 
 /**
- * Whether a disk keeps room for its neighbours once a copy has taken `addedBytes` more, and so has `sizeBytes`.
+ * Whether a disk keeps room for its neighbours once a copy has taken `sizeBytes`.
  * `freeBytes` is what the node offers to copies.
  */
-export function hasSpareRoom(freeBytes: number, sizeBytes: number, addedBytes = sizeBytes): boolean {
+export function hasSpareRoom(freeBytes: number, sizeBytes: number): boolean {
   const { spareShare, spareBytesMax } = replicatedLimits;
-  return freeBytes - addedBytes >= Math.min(spareBytesMax, sizeBytes * spareShare);
+  return freeBytes - sizeBytes >= Math.min(spareBytesMax, sizeBytes * spareShare);
 }

@@ -16,7 +16,7 @@ import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
 import { choiceForClaims } from './preflight/storage-class.ts';
 import type { ClassChoice } from './preflight/storage-class.ts';
-import { askCluster, surroundingsOf } from './surroundings.ts';
+import { askCluster, askDeployFacts, surroundingsOf } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { liveWorkloadOf, objectName } from './translate/context.ts';
 import type { Manifest, Surroundings } from './translate/context.ts';
@@ -143,6 +143,9 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
   const newClaims = claims.filter((claim) => !findIn(facts.installed, claim));
   const choice = await choiceForClaims(client, facts.choice, newClaims, { isPlanOnly: request.push === undefined });
   const settled = { ...surroundings, className: choice.className };
+  // Nodes first report their free space while the class is settled.
+  const hasNewReports = facts.choice.isTentative === true && choice.isTentative !== true;
+  const { sizeLimits } = hasNewReports ? await askDeployFacts(client, request.namespace) : facts;
 
   const translation = translate(project, settled);
   const isAsked = (finding: string): boolean => concerns(request, translation.keyOf(finding));
@@ -157,7 +160,7 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
   refuse(refusals);
   return {
     ...rest,
-    facts,
+    facts: { ...facts, sizeLimits },
     choice,
     plan,
     whole,

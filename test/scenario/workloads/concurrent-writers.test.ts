@@ -77,7 +77,7 @@ test('without the mark, the old pod also stops first if the node has no room for
   return withShop(large(1), async (shop) => assert.equal((await update(shop, large(2))).seen, stopFirst));
 });
 
-test('an unmarked volume, stop-first and a larger size each make the service stop first', () =>
+test('an unmarked volume and stop-first each make the service stop first, but a larger size does not', () =>
   onThree(version(1), async (shop) => {
     const both = await update(shop, version(2, { volumes: [mount('uploads'), mount('data')] }), (_, file) =>
       shop.succeeds('deploy --yes --confirm shop', file),
@@ -87,8 +87,7 @@ test('an unmarked volume, stop-first and a larger size each make the service sto
     const accepted = (_, file) => shop.succeeds('deploy --yes --confirm shop', file);
     const ordered = version(3, { deploy: { update_config: { order: 'stop-first' } } });
     assert.equal((await update(shop, ordered, accepted)).seen, stopFirst);
-    assert.equal((await update(shop, version(4, { size: '32Mi' }))).seen, stopFirst);
-    assert.equal((await update(shop, version(5, { size: '32Mi' }))).seen, startFirst);
+    assert.equal((await update(shop, version(4, { size: '32Mi' }))).seen, startFirst);
   }));
 
 for (const className of ['replicated', 'local'])
