@@ -87,7 +87,8 @@ test('an unmarked volume and stop-first each make the service stop first, but a 
     const accepted = (_, file) => shop.succeeds('deploy --yes --confirm shop', file);
     const ordered = version(3, { deploy: { update_config: { order: 'stop-first' } } });
     assert.equal((await update(shop, ordered, accepted)).seen, stopFirst);
-    assert.equal((await update(shop, version(4, { size: '32Mi' }))).seen, startFirst);
+    assert.equal((await update(shop, version(4))).seen, stopFirst);
+    assert.equal((await update(shop, version(5, { size: '32Mi' }))).seen, startFirst);
   }));
 
 for (const className of ['replicated', 'local'])
