@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storageNodes } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
-import { claims, claimSpec, cluster, database, podPath, workload } from './replicated.ts';
+import { claims, claimSpec, cluster, database, workload } from './replicated.ts';
 import { accepted, deploymentsPath, isReady } from '../world.ts';
 
 const claimPath = `${claims}/data-db-0`;

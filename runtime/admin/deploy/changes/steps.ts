@@ -17,7 +17,7 @@ import { spelled } from '../translate/paths.ts';
 import { sharedAddressesOf } from './shared-addresses.ts';
 import type { Unit } from '../translate/workload.ts';
 import { canGrow, claimOf, claimsIn, growsMounted, isShort, isStillRunning, liveOf } from '../situation.ts';
-import type { Situation } from '../situation.ts';
+import type { Situation, Workload } from '../situation.ts';
 import { stoppedReplicasOf } from '../live/stop.ts';
 import { variableLines } from '../variables/differences.ts';
 import {
@@ -253,18 +253,24 @@ function imageChange(from: string, to: string): string {
   return oldName === newName ? ` with another build of ${newName}` : ` with the image ${newName} instead of ${oldName}`;
 }
 
+function growthText(situation: Situation, claim: Manifest, size: string): string {
+  if (canGrow(situation, claim)) return `, which grows to ${size}`;
+  return `, which grows to ${size} once ${growsMounted(situation) ? 'a service mounts it' : 'all its users restart'}`;
+}
+
+function priceOfKeeping(claim: Workload | undefined, size: string): string {
+  if (textAt(claim, 'spec.storageClassName') !== replicatedClassName) return 'ties the service to one node';
+  const stops = 'stops the service when the cluster loses its quorum';
+  return claim?.metadata.annotations?.[autoGrowAnnotation] === 'true' ? stops : `limits it to ${size}, ${stops},`;
+}
+
 function mountLines(situation: Situation, { target, claim, hostPath, subPath }: DataMount): string[] {
   if (claim === '') return [`${target}: the node's ${hostPath}`];
   const wanted = claimOf(situation.plan.claims, claim),
     existing = claimOf(situation.installed, claim);
   const [kind, path] = (wanted ?? existing)?.metadata.annotations?.[sourceAnnotation]?.split(/:(.*)/) ?? [];
   const size = textAt(wanted, 'spec.resources.requests.storage');
-  const growth =
-    !wanted || !isShort(wanted, existing)
-      ? ''
-      : canGrow(situation, wanted as Manifest)
-        ? `, which grows to ${size}`
-        : `, which grows to ${size} ${growsMounted(situation) ? 'once a service mounts it' : 'once all its users restart'}`;
+  const growth = wanted && isShort(wanted, existing) ? growthText(situation, wanted as Manifest, size) : '';
   const what = `${subPath && `${subPath} in `}the ${existing ? '' : 'new '}volume ${claim}${growth}`;
   if (kind === 'nfs') return [`${target}: ${subPath && `${subPath} in `}the NFS export ${path}`];
   if (kind === 'folder')
@@ -278,14 +284,9 @@ function mountLines(situation: Situation, { target, claim, hostPath, subPath }: 
         ),
     ];
   if (kind !== 'anonymous' || existing !== undefined) return [`${target}: ${what}`];
-  const limit = wanted?.metadata.annotations?.[autoGrowAnnotation] === 'true' ? '' : `limits it to ${size}, `;
-  const price =
-    textAt(wanted, 'spec.storageClassName') === replicatedClassName
-      ? `${limit}stops the service when the cluster loses its quorum${limit && ','}`
-      : 'ties the service to one node';
   return [
     `${target}: ${what}, which only this replica mounts`,
-    `  Keeping that data ${price} and leaves a gap in updates.`,
+    `  Keeping that data ${priceOfKeeping(wanted, size)} and leaves a gap in updates.`,
     `  If it is scratch space, set x-shoal.scratch: [${target}].`,
   ];
 }

@@ -120,13 +120,8 @@ export function createReplicatedVolumeController(
       const guard = next.phase === 'deleted' && volume !== null ? [updateOp(storage.volumes, volume, volume)] : [];
       const notes = subject === null ? [] : changeNotes(subject, record, next);
       const isAbandoning = next.attachment?.isAbandoned === true && record.attachment?.isAbandoned !== true;
-      const evictions = isAbandoning ? evictionsOf(state, record, context) : [];
-      const growth = growthOps(state, record, next, context);
-      return {
-        steps: [
-          { ops: [updateOp(volumeRecords, record, next), ...guard, ...(isAbandoning ? evictions : growth)], notes },
-        ],
-      };
+      const others = isAbandoning ? evictionsOf(state, record, context) : growthOps(state, record, next, context);
+      return { steps: [{ ops: [updateOp(volumeRecords, record, next), ...guard, ...others], notes }] };
     }
     if (record.phase === 'deleted') return finishDeletion(record, volume, facts);
     const later = requeueAfterMs < Infinity && { requeueAfterMs };
