@@ -14,7 +14,7 @@ import { networkAccessOf } from '../network/network-settings.ts';
 import { get, list } from '../query.ts';
 import { serversIn } from '../nodes/servers.ts';
 import type { State } from '../state.ts';
-import type { SizeLimits } from '../volumes/size-limits.ts';
+import type { SizeLimits } from './size-limits.ts';
 
 /** Followed by a namespace. */
 export const deployFactsPath = '/shoal/v1/deploy';

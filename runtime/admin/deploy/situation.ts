@@ -7,7 +7,7 @@ import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
-import type { SizeLimits } from '../../../cluster/state/volumes/size-limits.ts';
+import type { SizeLimits } from '../../../cluster/state/projects/size-limits.ts';
 import type { ContainerPath } from './container-data.ts';
 import { findIn, kinds, serviceOf, workloadsIn } from './live/installed.ts';
 import type { Manifest } from './translate/context.ts';

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { growsByItself, replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
+import { compareQuantities } from '../../../cluster/objects/quantity.ts';
 import { isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import { assumedLevel } from '../../../cluster/release.ts';
@@ -20,7 +21,6 @@ import { readLocal } from './compose/local-files.ts';
 import { addressesInUse, listIfAllowed, nodeKind } from './preflight/preflight.ts';
 import { choiceForProject, chooseClass } from './preflight/storage-class.ts';
 import type { ClassChoice } from './preflight/storage-class.ts';
-import { isShort } from './situation.ts';
 import { innerAnnotation, pathAnnotation, sourceAnnotation } from './translate/context.ts';
 import type { ExistingClaim, Surroundings } from './translate/context.ts';
 import { viewsOf } from './translate/deployed.ts';
@@ -155,7 +155,8 @@ function sizesOf(claim: KubeObject): Pick<ExistingClaim, 'size' | 'canShrink'> {
   const requested = textAt(claim, 'spec.resources.requests.storage');
   if (textAt(claim, 'spec.storageClassName') !== replicatedClassName) return { size: requested };
   if (textAt(claim, 'spec.volumeName') === '') return { size: requested, canShrink: !growsByItself(claim) };
-  return { size: isShort(claim, claim) ? textAt(claim, 'status.capacity.storage') : requested };
+  const capacity = textAt(claim, 'status.capacity.storage');
+  return { size: (compareQuantities(capacity, requested) ?? 0) < 0 ? capacity : requested };
 }
 
 function isFolder(path: string): boolean {

@@ -4,7 +4,7 @@ import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
 import { sharedGuardsOf } from '../../../../core/site-options.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
-import { sizeLimitsOf } from '../../../../../cluster/state/volumes/size-limits.ts';
+import { sizeLimitsOf } from '../../../../../cluster/state/projects/size-limits.ts';
 import { whoMayList } from '../callers.ts';
 import { statusFor } from '../cluster/observers.ts';
 import { isolationOf } from './closing-routes.ts';

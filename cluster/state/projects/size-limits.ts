@@ -3,11 +3,10 @@
 import { replicatedLimits } from '../../limits/replicated-volumes.ts';
 import { storage } from '../../objects/kinds/storage.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds/storage.ts';
-import { inSyncSet, storageNodes, targetBytes } from '../../objects/records/volumes/replicated-volume.ts';
-import type { StorageNode } from '../../objects/records/volumes/replicated-volume.ts';
-import { list } from '../query.ts';
+import { inSyncSet, recordKey, storageNodes, targetBytes } from '../../objects/records/volumes/replicated-volume.ts';
+import type { StorageNode, VolumeRecord } from '../../objects/records/volumes/replicated-volume.ts';
+import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
-import { recordOf } from './replicated-volumes.ts';
 
 export interface SizeLimit {
   readonly bytes: number;
@@ -29,7 +28,7 @@ export function sizeLimitsOf(state: State, namespace: string): SizeLimits {
     .map(({ metadata, freeBytes }) => ({ node: metadata.name, freeBytes, bytes: freeBytes }))
     .sort((a, b) => b.freeBytes - a.freeBytes);
   const ofClaims = list<PersistentVolumeClaim>(state, storage.claims, namespace).flatMap(({ metadata, spec }) => {
-    const record = recordOf(state, spec.volumeName ?? '');
+    const record = get<VolumeRecord>(state, recordKey(spec.volumeName ?? ''));
     if (record === null) return [];
     const fullest = roomiestFirst.findLast(({ node }) => inSyncSet(record).some((copy) => copy.node === node));
     return fullest === undefined
