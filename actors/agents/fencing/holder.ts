@@ -109,7 +109,7 @@ export function createLeaseHolder(
   }
 
   function sendRenewal(): void {
-    if (isLeftToWatchdog(services, pod, terms)) return;
+    if (isLeftToWatchdog(services, pod, terms)) return diagnosis.withholding();
     const sentMs = services.nowMs();
     const seconds = guarding.restartSeconds ?? terms.seconds;
     diagnosis.renewing();

@@ -5,6 +5,8 @@ import type { PeerServices } from '../../core/services.ts';
 export interface LapseDiagnosis {
   /** Call before each renewal is sent. */
   renewing(): void;
+  /** Call instead of `renewing` if the lease is left to expire. */
+  withholding(): void;
   /** Call when a renewal has extended the lease. */
   renewed(): void;
   /** Returns the text that follows "its lease expired because". */
@@ -29,6 +31,7 @@ export function createLapseDiagnosis(services: PeerServices, intervalMs: number)
   let pausedMs = 0;
   let slowWriteMs = 0;
   let wasLeaderless = false;
+  let wasWithheld = false;
 
   function observe(): void {
     pausedMs = Math.max(pausedMs, services.nowMs() - sentMs - intervalMs);
@@ -44,13 +47,18 @@ export function createLapseDiagnosis(services: PeerServices, intervalMs: number)
       sentMs = services.nowMs();
       isAnswered = false;
     },
+    withholding() {
+      wasWithheld = true;
+    },
     renewed() {
       isAnswered = true;
+      wasWithheld = false;
       pausedMs = 0;
       slowWriteMs = 0;
       wasLeaderless = false;
     },
     cause() {
+      if (wasWithheld) return `${node} was not ready, and had not stopped the pod in time`;
       observe();
       if (pausedMs >= notableMs) return `the peer on ${node} was paused or starved of CPU for ${inSeconds(pausedMs)}`;
       if (slowWriteMs >= notableMs) return `the disk of ${node} is slow (a write took ${inSeconds(slowWriteMs)})`;
