@@ -15,6 +15,7 @@ export const sitePrograms = [
   'sudo',
   'dpkg',
   'qemu-storage-daemon',
+  'dmsetup',
   'arping',
 ];
 

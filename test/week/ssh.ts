@@ -14,7 +14,7 @@ import { nextRelease } from './machines.ts';
 import { restoredStateFor } from './restored-peer.ts';
 
 const programs =
-  'apt-get nft ip iptables conntrack wg wireguard tar libatomic dockerd qemu-storage-daemon qemu-img mkfs.ext4 restic arping';
+  'apt-get nft ip iptables conntrack wg wireguard tar libatomic dockerd qemu-storage-daemon qemu-img mkfs.ext4 dmsetup restic arping';
 const scriptMs = 2_000;
 const joinMsMax = 120_000;
 
