@@ -68,6 +68,20 @@ test('where the kernel refuses, a claim that was expanded by hand waits for its 
   scene.writes();
 });
 
+test('where the kernel refuses, a database that keeps crashing short of nearly full gets its room', () => {
+  const scene = growing({ isAutomatic: true });
+  const crash = () => scene.strike({ kind: 'containers', peer: 2, oneIn: 1, how: 'exit', forMs: 0 });
+  scene.refuse();
+  scene.fill(() => 0.93 * gibibyte);
+  scene.pass(10_000);
+  crash();
+  scene.pass(5_000);
+  assert.equal([scene.record().sizeBytes, scene.record().formattedBytes], [2 * gibibyte, gibibyte]);
+  crash();
+  scene.reaches('2Gi');
+  scene.writes();
+});
+
 test('a copy that lacks the space calls the growth off, and costs the volume nothing', () => {
   const scene = growing();
   const { epoch } = scene.record();

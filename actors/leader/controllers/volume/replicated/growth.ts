@@ -82,7 +82,11 @@ export const awaitsRemount = ({ attachment, formattedBytes, sizeBytes }: VolumeR
 export function reviewRemount(record: VolumeRecord, facts: VolumeFacts): VolumeRecord {
   const { attachment } = record;
   if (attachment === null || attachment.isRemounting || attachment.pods.length === 0) return record;
-  const isNeeded = facts.requestedBytes > record.formattedBytes || attachment.report?.isNearlyFull === true;
-  if (!isNeeded || !awaitsRemount(record) || !isOpen(record) || facts.mayRestartPods?.() !== true) return record;
-  return { ...record, attachment: { ...attachment, isRemounting: true } };
+  if (!awaitsRemount(record) || !isOpen(record) || facts.mayRestartPods?.() !== true) return record;
+  // A database that has no room for its next log file removes the part that fitted and exits, short of nearly full.
+  const isNeeded =
+    facts.requestedBytes > record.formattedBytes ||
+    attachment.report?.isNearlyFull === true ||
+    facts.arePodsCrashing?.() === true;
+  return isNeeded ? { ...record, attachment: { ...attachment, isRemounting: true } } : record;
 }

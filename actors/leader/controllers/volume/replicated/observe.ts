@@ -150,6 +150,11 @@ export function mayRestartPods(state: State, claim: PersistentVolumeClaim | null
   );
 }
 
+export const isCrashing = ({ status }: Pod): boolean =>
+  [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
+    ({ state }) => state?.waiting?.reason === 'CrashLoopBackOff',
+  );
+
 export function membershipOf(
   state: State,
   name: string,
