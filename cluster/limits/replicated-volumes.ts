@@ -20,6 +20,8 @@ export const replicatedLimits = {
   fillingFastMs: 20_000,
   /** Pods restart for a growth that nobody asked for only from this share on, because their work might have fitted. */
   nearlyFullShare: 0.95,
+  /** Or once this little is left. PostgreSQL panics as soon as a log file of 16 MiB doesn't fit. */
+  nearlyFullBytes: 32 * mebibyte,
   /** The shortest time over which that rate is measured. */
   fillRateMsMin: 500,
   /** It counts as filling for at least this long, so that bursts don't flood the log. */

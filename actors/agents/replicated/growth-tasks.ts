@@ -83,6 +83,9 @@ function isFilling(use: VolumeUse, bytesPerMs: number): boolean {
   return spaceShare(use) >= fillingFastShare && bytesPerMs * fillingFastMs >= use.availableBytes;
 }
 
+const isNearlyFull = (use: VolumeUse): boolean =>
+  usedShare(use) >= replicatedLimits.nearlyFullShare || use.availableBytes < replicatedLimits.nearlyFullBytes;
+
 export function growthReport(
   { memory, status, nowMs }: View,
   { sizeBytes, formattedBytes }: VolumeRecord,
@@ -91,10 +94,9 @@ export function growthReport(
   const use = status.front?.use;
   // What was measured before the file system reached the copies' size must not make them grow again.
   const isCurrent = formattedBytes === sizeBytes && fill?.sizeBytes === sizeBytes;
-  const isNearlyFull = use !== undefined && usedShare(use) >= replicatedLimits.nearlyFullShare;
   return {
     ...(isCurrent && nowMs < fill.fillingUntilMs && { isFilling: true }),
     ...(grownBytes !== undefined && { grownBytes }),
-    ...(growthRefusal !== undefined && { growthRefusal, ...(isNearlyFull && { isNearlyFull }) }),
+    ...(growthRefusal !== undefined && { growthRefusal, ...(use && isNearlyFull(use) && { isNearlyFull: true }) }),
   };
 }

@@ -82,6 +82,17 @@ test('where the kernel refuses, a database that keeps crashing short of nearly f
   scene.writes();
 });
 
+test("where the kernel refuses, a small volume grows before a database's next log file can't fit", () => {
+  const scene = growing({ isAutomatic: true, storage: '256Mi' });
+  scene.refuse();
+  scene.fill(() => 220 * 2 ** 20);
+  scene.pass(10_000);
+  assert.equal([scene.record().sizeBytes, scene.record().formattedBytes], [gibibyte / 2, gibibyte / 4]);
+  scene.fill(() => 226 * 2 ** 20);
+  scene.reaches('512Mi');
+  scene.writes();
+});
+
 test('a copy that lacks the space calls the growth off, and costs the volume nothing', () => {
   const scene = growing();
   const { epoch } = scene.record();

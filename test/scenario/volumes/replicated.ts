@@ -10,10 +10,10 @@ export const sets = '/apis/apps/v1/namespaces/default/statefulsets';
 export const podPath = '/api/v1/namespaces/default/pods/db-0';
 export const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
 
-export const claimSpec = (storageClassName = 'replicated') => ({
+export const claimSpec = (storageClassName = 'replicated', storage = '1Gi') => ({
   storageClassName,
   accessModes: ['ReadWriteOnce'],
-  resources: { requests: { storage: '1Gi' } },
+  resources: { requests: { storage } },
 });
 
 export function workload(node, volumes = []) {
@@ -71,15 +71,15 @@ export function cluster({ peers = 3, workers, seed = 1, plan = {}, volumeTasks, 
   };
 }
 
-export function database({ node = 2, className, ...options } = {}) {
+export function database({ node = 2, className, storage, ...options } = {}) {
   const scene = cluster(options);
   const spec = {
     ...workload(node),
-    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec(className) }],
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec(className, storage) }],
   };
   // Nodes report their engine once there is a claim. A pod that came with it would go to the first to report.
   const metadata = { name: 'data-db-0', labels: spec.selector.matchLabels };
-  accepted(scene.call(1, 'POST', claims, { metadata, spec: claimSpec(className) }), 201);
+  accepted(scene.call(1, 'POST', claims, { metadata, spec: claimSpec(className, storage) }), 201);
   scene.pass(1_000);
   accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
   if (options.starts !== false) scene.writes();

@@ -215,7 +215,7 @@ function factsOf(
     growsMounted: supports(state, 'mounted-growth'),
     ...(claim !== null && growsByItself(claim) && { autoGrowBytesMax: () => allowedBytes(state, claim) }),
     mayRestartPods: () => mayRestartPods(state, claim),
-    arePodsCrashing: () => scheduledPodsOf(state, claim).every(isCrashing),
+    hasCrashingPod: () => scheduledPodsOf(state, claim).some(isCrashing),
     isDeleted: volume !== null && claim === null && awaitsCopyDeletion(volume),
     users: usersOf(state, claim),
     selectedNode: claim?.metadata.annotations?.[selectedNodeAnnotation] ?? null,

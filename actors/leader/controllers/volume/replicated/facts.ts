@@ -20,8 +20,8 @@ export interface VolumeFacts {
   autoGrowBytesMax?(): number;
   /** Whether Shoal may restart its pods to grow it, and they would all be replaced. */
   mayRestartPods?(): boolean;
-  /** Whether each of its pods keeps crashing, so that a restart interrupts no work. */
-  arePodsCrashing?(): boolean;
+  /** Whether one of its pods is in CrashLoopBackOff. */
+  hasCrashingPod?(): boolean;
   /** Its claim is gone, and its reclaim policy is Delete. */
   readonly isDeleted: boolean;
   /** The scheduled pods that use its claim and have not ended, oldest first. */

@@ -87,6 +87,6 @@ export function reviewRemount(record: VolumeRecord, facts: VolumeFacts): VolumeR
   const isNeeded =
     facts.requestedBytes > record.formattedBytes ||
     attachment.report?.isNearlyFull === true ||
-    facts.arePodsCrashing?.() === true;
+    facts.hasCrashingPod?.() === true;
   return isNeeded ? { ...record, attachment: { ...attachment, isRemounting: true } } : record;
 }
