@@ -53,7 +53,7 @@ export const growthEvents: Readonly<Record<string, Event>> = {
       const spare = (): Promise<string> =>
         guest.run("df -m --output=size,avail / | awk 'END { print int($2 - $1 / 10) }'");
       await guest.run(`fallocate --length ${Number(await spare()) - 1_400}M /root/ballast; sleep 11`);
-      await assert.rejects(guest.run(`cat /dev/zero >>${data}/log`), /No space left/);
+      await assert.rejects(guest.run(`cd ${data}; cat /dev/zero >>log`), /No space left/);
       await until('the warning', () => stage.type(`${kubectl} get events | grep 'must keep room'`), patienceMs);
       console.log(`  from ${beforeMiB} to ${await capacityMiB(stage)} MiB; the disk can spare ${await spare()} MiB`);
       assert.ok((await capacityMiB(stage)) > beforeMiB);
@@ -68,7 +68,7 @@ export const growthEvents: Readonly<Record<string, Event>> = {
       let count = Number(await guest.run(`ls ${data} | grep -c ^upload- || :`));
       for (const [step, [program, script]] of Object.entries(steps)) {
         count += 1;
-        await guest.run(`cp /root/upload ${data}/upload-${count}; sync ${data}/upload-${count} ${data}`);
+        await guest.run(`cd ${data}; cp /root/upload upload-${count}; sync upload-${count} .`);
         await intercept(guest, program, script);
         const sizeMiB = (await capacityMiB(stage)) + 256;
         const patch = JSON.stringify({ spec: { resources: { requests: { storage: `${sizeMiB}Mi` } } } });
