@@ -58,7 +58,8 @@ export const growthEvents: Readonly<Record<string, Event>> = {
       console.log(`  from ${beforeMiB} to ${await capacityMiB(stage)} MiB; the disk can spare ${await spare()} MiB`);
       assert.ok((await capacityMiB(stage)) > beforeMiB);
       assert.ok(Number(await spare()) > 900);
-      await guest.run(`rm /root/ballast ${data}/log`);
+      // The volume counts as filling for ten more seconds, and would take the ballast's room.
+      await guest.run(`rm ${data}/log; sleep 15; rm /root/ballast`);
     },
   },
   'power-cut-while-growing': {
