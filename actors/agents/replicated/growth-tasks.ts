@@ -56,16 +56,18 @@ function growTasks(view: View): readonly Task[] {
 
 /** Notes how full the file system is, and how fast it fills. */
 export function withFillObserved(view: View): Memory {
-  const { record, memory, status, nowMs } = view;
+  const { record, memory, status, nowMs, isRestoring = false } = view;
   const use = status.front?.use;
   if (record === null || attachmentHere(view) === null || use === undefined) return memory;
   const known = memory.device.fill?.sizeBytes === record.formattedBytes ? memory.device.fill : undefined;
   if (known !== undefined && nowMs - known.atMs < replicatedLimits.fillRateMsMin) return memory;
-  const bytesPerMs = known === undefined ? 0 : (use.usedBytes - known.usedBytes) / (nowMs - known.atMs);
+  // A restore is fast, but ends with what has fitted before. Growing for it would take room from the next claim's restore.
+  const hasRate = known !== undefined && !known.isRestoring && !isRestoring;
+  const bytesPerMs = hasRate ? (use.usedBytes - known.usedBytes) / (nowMs - known.atMs) : 0;
   const fillingUntilMs = isFilling(use, bytesPerMs)
     ? nowMs + replicatedLimits.fillingMsMin
     : (known?.fillingUntilMs ?? 0);
-  const fill = { sizeBytes: record.formattedBytes, usedBytes: use.usedBytes, atMs: nowMs, fillingUntilMs };
+  const fill = { sizeBytes: record.formattedBytes, usedBytes: use.usedBytes, atMs: nowMs, fillingUntilMs, isRestoring };
   return { ...memory, device: { ...memory.device, fill } };
 }
 

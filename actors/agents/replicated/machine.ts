@@ -12,6 +12,7 @@ import type { Memory, Task } from './view.ts';
 export interface VolumeEffects {
   readonly node: string;
   record(): VolumeRecord | null;
+  isRestoring(): boolean;
   nowMs(): number;
   /** Ends with `answered` or `unanswered`. */
   askEngine(): void;
@@ -50,7 +51,8 @@ export const nodeVolumeMachine = setup({
     act: enqueueActions(({ context: { effects, agenda }, event, enqueue }) => {
       assertEvent(event, 'answered');
       const record = effects.record();
-      const decided = review(agenda, { node: effects.node, record, status: event.status, nowMs: effects.nowMs() });
+      const seen = { node: effects.node, record, status: event.status, nowMs: effects.nowMs() };
+      const decided = review(agenda, { ...seen, isRestoring: effects.isRestoring() });
       if (decided === null) return enqueue.raise({ type: 'gone' });
       enqueue.assign({ agenda: decided.agenda, restMs: decided.restMs });
       if (record !== null && decided.reported !== null) enqueue.raise({ type: 'news', record, next: decided.reported });

@@ -32,6 +32,8 @@ export interface View {
   readonly status: StorageStatus;
   readonly memory: Memory;
   readonly nowMs: number;
+  /** Whether a backup's files are being written to the volume. */
+  readonly isRestoring?: boolean;
 }
 
 /** Lost when the peer restarts, and after a throw. Every entry names the session, epoch or attachment that it is about. */
@@ -102,6 +104,7 @@ export interface DeviceMemory extends Pick<
     readonly usedBytes: number;
     readonly atMs: number;
     readonly fillingUntilMs: number;
+    readonly isRestoring: boolean;
   };
 }
 

@@ -4,6 +4,7 @@ import { updateOp } from '../../../cluster/objects/objects.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { volumeKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { StorageReply } from '../../../cluster/ports/replicated-storage.ts';
+import { isBeingRestored } from '../../../cluster/state/backups/volume-tasks.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { recordOf } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { startRoot } from '../../core/root.ts';
@@ -52,6 +53,7 @@ function startVolume(
   const effects: VolumeEffects = {
     node: services.self.name,
     record: () => recordOf(services.state(), volume),
+    isRestoring: () => isBeingRestored(services.state(), volume),
     nowMs: services.nowMs,
     finished: listener.finished,
     askEngine: () =>

@@ -101,6 +101,11 @@ export function unfinishedTask(state: State, action: 'restore' | 'move', claimUi
   return task === null || isFinished(task) ? null : task;
 }
 
+export function isBeingRestored(state: State, volume: string): boolean {
+  const claimUid = get<PersistentVolume>(state, volumeKey(volume))?.spec.claimRef?.uid;
+  return claimUid !== undefined && unfinishedTask(state, 'restore', claimUid) !== null;
+}
+
 export function isNodeReady(state: State, name: string | null): boolean {
   const node = get<Node>(state, objectKey(resources.nodes, '', name ?? ''));
   return node !== null && isReadyNode(node);

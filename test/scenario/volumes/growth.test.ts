@@ -4,10 +4,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { restoredClaims } from '../../../cluster/backup/restored-claims.ts';
 import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
+import { allTasks } from '../../../cluster/state/backups/volume-tasks.ts';
 import { list } from '../../../cluster/state/query.ts';
 import { composeFile, withShop } from '../workloads/deployed-shop.ts';
 import { accepted } from '../world.ts';
-import { claims, database, podPath } from './replicated.ts';
+import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
+import { claims, cluster, database, podPath } from './replicated.ts';
 
 const gibibyte = 2 ** 30;
 const claimPath = `${claims}/data-db-0`;
@@ -131,6 +133,25 @@ test('a marked claim doubles once it is four fifths full, and keeps its request'
   accepted(scene.ask('2Gi'), 200);
   accepted(scene.ask('1Gi'), 200);
 });
+
+for (const [share, size] of [
+  [0.6, 1],
+  [0.9, 2],
+]) {
+  test(`a restore that quickly fills ${share} of a marked claim of 1Gi leaves it with ${size}Gi`, () => {
+    const tools = fileTools();
+    const scene = cluster({ volumeTasks: tools.open });
+    const marked = { ...template, className: 'replicated', annotations: { 'shoal.dev/auto-grow': 'true' } };
+    const request = { action: 'restore', claim: 'default/data', inPlace: false, repository, snapshot };
+    accepted(scene.call(1, 'POST', tasks, { ...request, template: marked }), 200);
+    scene.until('the download', () => tools.calls.includes('restore'), 30_000);
+    const startMs = scene.nowMs();
+    fill(scene.world, scene.record, () => Math.min(1, (scene.nowMs() - startMs) / 500) * share * gibibyte);
+    scene.until('the restore', () => allTasks(scene.state())[0].phase === 'done', 30_000);
+    scene.pass(15_000);
+    assert.is(scene.record().sizeBytes, size * gibibyte);
+  });
+}
 
 test('a claim without the mark stays full', () => {
   const scene = growing();
