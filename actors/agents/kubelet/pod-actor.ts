@@ -4,6 +4,7 @@
 // machine re-check their guards, and the status is reported.
 
 import { defaultVolumeAgeMs } from '../../../cluster/state/volumes/default-replication.ts';
+import { usesReplicatedClaim } from '../../../cluster/state/volumes/replicated-volumes.ts';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import type { ContainerSpec, RuntimeCall } from '../../../cluster/ports.ts';
@@ -242,6 +243,7 @@ function dependencies(
     clock: { ...clock, setTimeout: (fn, ms, pace) => clock.setTimeout(() => handle(fn), ms, pace) },
     probe: (request, done) => probe(services, request, (result) => handle(() => done(result))),
     defaultVolumeAgeMs: () => defaultVolumeAgeMs(services.state(), facts.pod, services.wallMs()),
+    usesReplicatedClaim: () => usesReplicatedClaim(services.state(), facts.pod),
     probed: (run) => countProbe(facts.probes ??= [], run),
     event(level, reason, message, container) {
       const field = container === undefined ? undefined : fieldPathOf(facts.pod, container);

@@ -35,4 +35,5 @@ export interface PodDependencies {
   /** The age of the pod's youngest volume that was replicated by default. Infinite if it has none. */
   defaultVolumeAgeMs?(): number;
   unmountVolumes(): void;
+  usesReplicatedClaim?(): boolean;
 }

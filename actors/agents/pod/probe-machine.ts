@@ -47,6 +47,8 @@ export interface ProbeContext extends ProbeInput {
   readonly isPassing: boolean;
   /** Until this time, a container that isn't ready is probed every second. */
   readonly frequentUntilMs: number;
+  /** Until this time, a startup probe is tried every second, and only a success counts. */
+  readonly earlyUntilMs: number;
 }
 
 const titles = { startup: 'Startup', readiness: 'Readiness', liveness: 'Liveness' } as const;
@@ -68,10 +70,11 @@ export const probeMachine = setup({
   guards: {
     hasPassed: ({ context }) => context.successes === (context.probe.successThreshold || 1),
     keepsPassing: ({ context }) => context.successes > (context.probe.successThreshold || 1),
+    isEarly: ({ context }) => context.probedAtMs < context.earlyUntilMs,
     isSettingUp: ({ context }) => isSettingUp(context),
     hasFailed: ({ context }) => context.failures === (context.probe.failureThreshold || 3),
   },
-  delays: { initialDelay: ({ context }) => initialDelayMs(context), period: ({ context }) => restOfPeriodMs(context) },
+  delays: { initialDelay: ({ context }) => delayMs(context), period: ({ context }) => restOfPeriodMs(context) },
   actions: {
     noteTime: assign({ probedAtMs: ({ context }) => context.deps.time().nowMs }),
     countSuccess: assign(({ context }) => ({
@@ -119,6 +122,7 @@ export const probeMachine = setup({
     output: '',
     isPassing: !input.eager,
     frequentUntilMs: frequentUntilMs(input),
+    earlyUntilMs: earlyUntilMs(input),
   }),
   initial: 'delayed',
   states: {
@@ -138,6 +142,7 @@ export const probeMachine = setup({
       on: {
         'handler.success': { target: 'judging', actions: ['record', 'countSuccess', 'reportWarning'] },
         'handler.failure': [
+          { guard: 'isEarly', target: 'delayed' },
           { guard: 'isSettingUp', target: 'waiting', actions: ['record', 'warn'] },
           { target: 'judging', actions: ['record', 'countFailure', 'warn'] },
         ],
@@ -161,10 +166,23 @@ export const probeMachine = setup({
  * Counts from the container's start, which may precede this peer's. A probe that can kill the container
  * doesn't run in its first period unless it has a delay of its own: no program is up the moment it starts.
  */
-function initialDelayMs(context: ProbeContext): number {
-  const { kind, probe } = context;
-  const delayMs = (probe.initialDelaySeconds ?? 0) * 1000 || (kind === 'readiness' ? 0 : periodMs(context));
-  return Math.max(0, delayMs - ageMs(context));
+function initialDelayMs(input: ProbeInput): number {
+  const { kind, probe } = input;
+  const wholeMs = (probe.initialDelaySeconds ?? 0) * 1000 || (kind === 'readiness' ? 0 : configuredPeriodMs(input));
+  return Math.max(0, wholeMs - ageMs(input));
+}
+
+/** Waiting out the first period would add ten seconds to the failover of a database that starts in one. */
+function earlyUntilMs(input: ProbeInput): number {
+  const { deps, kind, probe } = input;
+  if (kind !== 'startup' || probe.initialDelaySeconds || deps.usesReplicatedClaim?.() !== true) return -Infinity;
+  return deps.time().nowMs + initialDelayMs(input);
+}
+
+function delayMs(context: ProbeContext): number {
+  if (context.earlyUntilMs === -Infinity) return initialDelayMs(context);
+  const restMs = Math.max(0, context.earlyUntilMs - context.deps.time().nowMs);
+  return Math.min(restMs, probeLimits.firstReadinessIntervalMs);
 }
 
 /** Whether the container may still be filling a new volume, which is slower than the probe's author expected. */
@@ -190,9 +208,11 @@ function frequentUntilMs(input: ProbeInput): number {
 const restOfPeriodMs = (context: ProbeContext): number =>
   Math.max(0, context.probedAtMs + periodMs(context) - context.deps.time().nowMs);
 
+const configuredPeriodMs = ({ probe }: ProbeInput): number => (probe.periodSeconds || 10) * 1000;
+
 function periodMs(context: ProbeContext): number {
-  const { probe, eager, failures } = context;
-  const fullMs = (probe.periodSeconds || 10) * 1000;
+  const { eager, failures } = context;
+  const fullMs = configuredPeriodMs(context);
   const shortMs = probeLimits.firstReadinessIntervalMs;
   if (!context.isPassing && context.probedAtMs < context.frequentUntilMs) return shortMs;
   return eager && failures > 0 && failures * shortMs <= fullMs ? shortMs : fullMs;

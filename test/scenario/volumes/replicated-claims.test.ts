@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storageNodes } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { list } from '../../../cluster/state/query.ts';
-import { claims, claimSpec, cluster, database, workload } from './replicated.ts';
+import { claims, claimSpec, cluster, database, sets, workload } from './replicated.ts';
 import { accepted, deploymentsPath, isReady } from '../world.ts';
 
 const claimPath = `${claims}/data-db-0`;
@@ -114,6 +114,36 @@ test("a claim's copies go with it, also from a node that was down", () => {
   assert.equal(scene.files(), [0, 0, 1]);
   scene.until('the last copy to go', () => scene.record() === undefined, 40_000);
   assert.equal(scene.files(), [0, 0, 0]);
+});
+
+function withStartupProbe(servesAfterMs, probe) {
+  const scene = cluster();
+  const spec = { ...workload(2), volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }] };
+  Object.assign(spec.template.spec.containers[0], {
+    env: [{ name: 'SIM_SERVES_AFTER_MS', value: String(servesAfterMs) }],
+    startupProbe: { httpGet: { port: 80 }, ...probe },
+  });
+  accepted(scene.call(1, 'POST', sets, { metadata: { name: 'db' }, spec }), 201);
+  const status = () => scene.pods()[0]?.status?.containerStatuses?.[0];
+  scene.until('the container', () => status()?.state.running !== undefined, 20_000);
+  return { ...scene, status };
+}
+
+test("a startup probe passes as soon as the program serves, and early tries don't count against it", () => {
+  const scene = withStartupProbe(3_500, { failureThreshold: 1 });
+  scene.pass(5_000);
+  assert.equal([scene.status().ready, scene.status().restartCount], [true, 0]);
+  assert.not.match(scene.events(), 'Unhealthy');
+});
+
+test('a startup probe still waits for its own delay, and fails after as many periods as it allows', () => {
+  const delayed = withStartupProbe(500, { initialDelaySeconds: 8 });
+  delayed.pass(7_000);
+  assert.not.ok(delayed.status().ready);
+  const slow = withStartupProbe(60_000, { failureThreshold: 2 });
+  slow.pass(19_000);
+  assert.is(slow.status().restartCount, 0);
+  slow.until('a restart', () => slow.status().restartCount === 1, 5_000);
 });
 
 test.run();
