@@ -1,16 +1,17 @@
-// `npm run bench beside FOLDER…`: creates and bindings on three members of this checkout and of others, each of which
+// `npm run bench beside FOLDER…`: creates, gets, patches and bindings on three members of this checkout and of others, each of which
 // needs its `npm ci`. Every round starts fresh clusters. They take short turns in rotating order, so that a machine whose
-// speed drifts slows them alike. ROUNDS sets the number of rounds.
+// speed drifts slows them alike. ROUNDS sets the number of rounds, and `--requests` leaves the bindings out.
 
 import { execFileSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { startCluster } from '../test/e2e/cluster.ts';
 import type { Cluster } from '../test/e2e/cluster.ts';
 import { printTable, sizeFrom, spread } from './figures.ts';
 import { openApi } from './kubernetes/api.ts';
 import type { Api } from './kubernetes/api.ts';
 import { withFakeNodes } from './kubernetes/fake-nodes.ts';
-import { createConfigMap } from './kubernetes/requests.ts';
+import { createConfigMap, getConfigMap, patchConfigMap } from './kubernetes/requests.ts';
 import { bindPods, bindReplicas } from './kubernetes/scheduling.ts';
 import { inParallel } from './kubernetes/workload.ts';
 import { cpuMsOf } from './process.ts';
@@ -45,7 +46,22 @@ const creates = (clients: number, perTurn: number): Load => ({
   perTurn,
   run: (api, total, prefix) => inParallel(total, clients, (n) => createConfigMap({ api, namespace }, `${prefix}-${n}`)),
 });
-const createLoads = [creates(32, 300), creates(256, 600)];
+/** The gets and patches go round this many of the warm-up's objects. */
+const hotObjects = 64;
+const hotName = (n: number): string => `warm-up-0-0-${n % hotObjects}`;
+const gets: Load = {
+  name: 'Gets, 32 clients',
+  perTurn: 600,
+  run: (api, total) => inParallel(total, 32, (n) => getConfigMap({ api, namespace }, hotName(n))),
+};
+const patches: Load = {
+  name: 'Patches, 32 clients',
+  perTurn: 300,
+  run: (api, total, prefix) =>
+    inParallel(total, 32, (n) => patchConfigMap({ api, namespace }, hotName(n), `${prefix}-${n}`)),
+};
+const warmUps = [creates(32, 300), { ...gets, perTurn: 100 }, { ...patches, perTurn: 100 }];
+const requestLoads = [creates(32, 300), creates(256, 600), gets, patches];
 const bindingLoads: readonly Load[] = [
   {
     name: 'Pods created and bound',
@@ -59,13 +75,16 @@ const bindingLoads: readonly Load[] = [
   },
 ];
 
-export async function benchBeside(others: readonly string[]): Promise<void> {
+export async function benchBeside(args: string[]): Promise<void> {
+  const options = { requests: { type: 'boolean', default: false } } as const;
+  const { values, positionals: others } = parseArgs({ args, options, allowPositionals: true });
   const folders = [...new Set([join(import.meta.dirname, '..'), ...others].map((folder) => resolve(folder)))];
   // A checkout builds its bundle in the first command, which must not be a peer.
   for (const folder of folders) execFileSync(commandOf(folder), ['--version']);
   const rounds = sizeFrom('ROUNDS', 5);
   const samples: Sample[] = [];
-  for (let round = 0; round < rounds; round += 1) samples.push(...(await runRound(rotated(folders, round))));
+  for (let round = 0; round < rounds; round += 1)
+    samples.push(...(await runRound(rotated(folders, round), values.requests)));
   printTable(
     `medians and ranges of ${rounds} rounds; a ratio divides this checkout's figure by the row's, round by round`,
     ['', 'checkout', 'a second', 'ratio', 'µs of CPU each', 'ratio'],
@@ -89,7 +108,7 @@ const rotated = <T>(items: readonly T[], by: number): T[] => [
   ...items.slice(0, by % items.length),
 ];
 
-async function runRound(folders: readonly string[]): Promise<Sample[]> {
+async function runRound(folders: readonly string[], isRequestsOnly: boolean): Promise<Sample[]> {
   const clusters: Cluster[] = [];
   const sides: Side[] = [];
   try {
@@ -98,8 +117,9 @@ async function runRound(folders: readonly string[]): Promise<Sample[]> {
       clusters.push(cluster);
       sides.push({ folder, cluster, api: await openApi((await cluster.leader()).kubeconfig) });
     }
-    await measure(sides, creates(32, 300), 'warm-up');
-    const samples = await measureEach(sides, createLoads, 'load');
+    await measureEach(sides, warmUps, 'warm-up');
+    const samples = await measureEach(sides, requestLoads, 'load');
+    if (isRequestsOnly) return samples;
     const bind = ([next, ...rest]: readonly Side[]): Promise<Sample[]> =>
       next ? withFakeNodes(next.api, nodes, () => bind(rest), { keep: true }) : measureEach(sides, bindingLoads, 'pod');
     return [...samples, ...(await bind(sides))];

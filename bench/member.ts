@@ -14,7 +14,8 @@ import { fromU32 } from '../cluster/random.ts';
 import { decodeMessage, encodeMembers, encodeMessage, isRefusal } from '../cluster/wire.ts';
 import { createClock } from '../runtime/host/clock.ts';
 import { openDisk } from '../runtime/replication/disk.ts';
-import { createNetwork, createNetworkIdentity } from '../runtime/replication/libp2p.ts';
+import { createNetwork } from '../runtime/replication/libp2p.ts';
+import { createNetworkIdentity } from '../runtime/replication/libp2p/identity.ts';
 import { createRandomPort } from '../runtime/host/random.ts';
 
 export interface MemberSpec {

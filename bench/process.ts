@@ -35,6 +35,12 @@ export function residentBytes(pid: number): number | null {
   return kilobytes === undefined ? null : Number(kilobytes) * 1_024;
 }
 
+/** What the process, and the children that it has waited for, have caused to be written to disk. */
+export function writtenBytes(pid: number): number | null {
+  const bytes = /^write_bytes: (\d+)/m.exec(read(`/proc/${pid}/io`) ?? '')?.[1];
+  return bytes === undefined ? null : Number(bytes);
+}
+
 function read(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');

@@ -17,6 +17,10 @@ export const features = {
     level: 12,
     help: 'A deployment [closes its project](../guides/isolation.md#network) to the others.',
   },
+  'compose-jobs': {
+    level: 12,
+    help: "Compose's [`pre_start`](deploying.md#pre_start) and [`jobs`](../guides/schedules.md#composes-jobs).",
+  },
   'default-replication': {
     level: 12,
     help: 'A claim without a class is [replicated](../guides/storage.md#which-class-a-claim-gets).',
@@ -25,10 +29,18 @@ export const features = {
     level: 12,
     help: 'Keeping the data of [any deleted claim](../guides/storage.md#deleted-data) for seven days, and [restore points without a repository](backups.md#without-a-repository).',
   },
+  gpus: { level: 12, help: 'Nodes offer their GPUs, and services share them.' },
+  'global-services': { level: 12, help: 'A compose service [on every node](deploying.md#a-service-on-every-node).' },
+  'gateway-api': { level: 12, help: "Shoal's [Gateway](../guides/gateway-api.md) for HTTPRoutes." },
+  'early-stops': {
+    level: 12,
+    help: 'An old pod [stops as soon as it has no clients](ingress.md#drains), instead of after five seconds.',
+  },
   'hidden-values': {
     level: 12,
     help: "Variables' values in health checks and hooks [go into the service's Secret](deploying.md#variables-and-secrets).",
   },
+  'kept-connections': { level: 12, help: 'Traefik [keeps its connections to pods](ingress.md#connections-to-pods).' },
   'lone-workers': {
     level: 12,
     help: 'A [lone worker](deploying.md#lone-workers) of a compose project never runs twice.',
@@ -37,6 +49,7 @@ export const features = {
     level: 12,
     help: 'Replicated volumes [grow while they are mounted](../guides/replicated-volumes.md#growing-a-volume), and some by themselves.',
   },
+  'port-ranges': { level: 12, help: 'A [range of ports](deploying.md#ranges-of-ports) is published as one.' },
   'private-ports': {
     level: 12,
     help: '[Published ports that admit only private networks](deploying.md#who-may-connect), and load balancers without node ports.',
@@ -53,6 +66,7 @@ export const features = {
     level: 12,
     help: "A site's [allowlist and sign-in](../guides/guards.md), and the middlewares in Traefik's labels.",
   },
+  'swarm-names': { level: 12, help: "Swarm's [templates and service names](deploying.md#swarms-templates-and-names)." },
   'withheld-routes': {
     level: 12,
     help: "Withholding the routes of an Ingress with [another controller's guard](ingress.md#guards-of-other-controllers).",

@@ -74,6 +74,9 @@ export type PeerMessage =
   /** Asks for one of the kubelet's pages, such as /metrics/cadvisor. `status` is an HTTP status. */
   | { readonly kind: 'page-ask'; readonly id: string; readonly path: string }
   | { readonly kind: 'page-reply'; readonly id: string; readonly status: number; readonly text: string }
+  /** The leader asks for a reply once the node's rules follow a state of at least `revision`, and don't lead to `ip`. */
+  | { readonly kind: 'routes-ask'; readonly id: string; readonly ip: string; readonly revision: number }
+  | { readonly kind: 'routes-reply'; readonly id: string }
   /** What does your machine use, and, if `pods`, what do the pods on it? */
   | { readonly kind: 'usage-ask'; readonly id: number; readonly pods: boolean; readonly onlyMemory?: boolean }
   /** Null: it could not be measured. */

@@ -112,7 +112,7 @@ const kinds = [
   'log', 'gossip', 'repair', 'forward', 'not-appended', 'read', 'read-reply', 'logs-open', 'logs-chunk',
   'logs-credit', 'logs-end', 'logs-close', 'join', 'admit', 'remove', 'flow-open', 'flow-input',
   'flow-output', 'flow-credit', 'flow-close', 'usage-ask', 'usage-reply', 'actors-ask', 'actors-reply',
-  'level-ask', 'level-reply', 'page-ask', 'page-reply', 'role', 'missing-links',
+  'level-ask', 'level-reply', 'page-ask', 'page-reply', 'role', 'missing-links', 'routes-ask', 'routes-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 const joinTypes = [
   'hello', 'challenge', 'request', 'admitted', 'refused', 'ask', 'stranger', 'recovered',
@@ -150,6 +150,8 @@ function packMessage(m: PeerMessage): Plain {
     case 'level-reply': return [kind, m.id, m.maxLevel];
     case 'page-ask': return [kind, m.id, m.path];
     case 'page-reply': return [kind, m.id, m.status, m.text];
+    case 'routes-ask': return [kind, m.id, m.ip, m.revision];
+    case 'routes-reply': return [kind, m.id];
     case 'usage-ask': return [kind, m.id, m.pods, ...m.onlyMemory === true ? [true] : []];
     case 'usage-reply': return [kind, m.id, m.usage === null ? null : packUsage(m.usage)];
     default: return unreachable(m);
@@ -227,6 +229,9 @@ function readMessage(fields: Fields): PeerMessage {
         kind, id: readStream(fields), status: fields.integer('status'),
         text: fields.text('text', kubeletPageLimits.pageBytesMax),
       };
+    case 'routes-ask':
+      return { kind, id: readStream(fields), ip: fields.text('ip', ipv4LengthMax), revision: fields.integer('revision') };
+    case 'routes-reply': return { kind, id: readStream(fields) };
     case 'usage-ask': return {
       kind, id: fields.integer('id'), pods: fields.flag('pods'),
       ...fields.left > 0 && fields.flag('onlyMemory') && { onlyMemory: true },
@@ -245,6 +250,7 @@ function whole<T>(fields: Fields, read: (fields: Fields) => T): T {
   return result;
 }
 
+const ipv4LengthMax = 15;
 const readStream = (fields: Fields): string => fields.text('stream', limits.streamIdLengthMax);
 const readFlow = (fields: Fields): string => fields.text('flow', limits.streamIdLengthMax);
 

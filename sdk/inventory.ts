@@ -1,6 +1,8 @@
 // Reads what a rehearsal needs to know about a cluster. It sends only GET requests, and never asks for a Secret.
 
-import type { ConfigMap, KubeObject } from '../cluster/objects/types.ts';
+import type { ConfigMap, KubeObject, Pod } from '../cluster/objects/types.ts';
+import { podsToBlame } from '../cluster/protocol/dashboard.ts';
+import type { ProblemView } from '../cluster/protocol/dashboard.ts';
 import type { Dependency, Survival } from '../cluster/protocol/dependencies.ts';
 import { memoryPath } from '../cluster/protocol/memory.ts';
 import type { MemoryEstimates } from '../cluster/protocol/memory.ts';
@@ -61,7 +63,10 @@ export async function readInventory(client: Client): Promise<Inventory> {
     else lists.push(list.items);
   }
   const status = await client
-    .request<{ members: Member[]; survival?: Survival }>('GET', '/shoal/v1/status')
+    .request<{ members: Member[]; survival?: Survival; problems?: ProblemView[] }>(
+      'GET',
+      '/shoal/v1/status?problems=all',
+    )
     .catch(nullIfDenied);
   const members = status?.members ?? null,
     missingImages = status?.survival?.exceptions.filter(({ kind }) => kind === 'image') ?? [];
@@ -75,13 +80,25 @@ export async function readInventory(client: Client): Promise<Inventory> {
   const memory = members === null ? null : await client.request<MemoryEstimates>('GET', memoryPath).catch(nullIfDenied);
   return {
     ...(memory !== null && { memory }),
-    objects: lists.flat(),
+    objects: withCrashLoops(lists.flat(), status?.problems ?? []),
     members,
     timings: timings?.data ?? {},
     volumes: storage?.volumes ?? [],
     unread,
     missingImages,
   };
+}
+
+/** Between two crashes a pod may be ready, but a rehearsal mustn't count on it. */
+function withCrashLoops(objects: readonly KubeObject[], problems: readonly ProblemView[]): KubeObject[] {
+  const loops = problems.filter(({ reason }) => reason === 'CrashLoop');
+  const crashing = new Set(loops.flatMap((loop) => podsToBlame(loop).map((pod) => `${loop.namespace}/${pod}`)));
+  return objects.map((object) => {
+    const { kind, metadata, status } = object as Pod;
+    if (kind !== 'Pod' || !crashing.has(`${metadata.namespace}/${metadata.name}`)) return object;
+    const conditions = status?.conditions?.map((each) => (each.type === 'Ready' ? { ...each, status: 'False' } : each));
+    return { ...object, status: { ...status, conditions } };
+  });
 }
 
 function nullIfDenied(error: unknown): null {

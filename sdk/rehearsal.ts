@@ -18,6 +18,8 @@ export interface Rehearsal extends Findings {
   readonly voters?: readonly string[];
   /** The namespaces whose applications were judged. Absent: all. */
   readonly namespaces?: readonly string[];
+  /** Where the judged applications' pods ran before any failure. Absent before release 0.12.0. */
+  readonly placement?: readonly PlacedPod[];
   readonly assumptions: readonly string[];
   /** What to know before acting on the result, such as data that a restart would erase. */
   readonly cautions?: readonly string[];
@@ -25,6 +27,13 @@ export interface Rehearsal extends Findings {
   readonly fixes: readonly { readonly description: string; readonly command: string | null }[];
   /** The findings with all the fixes applied. Null if there are none. */
   readonly afterFixes: Findings | null;
+}
+
+export interface PlacedPod {
+  readonly name: string;
+  readonly node: string;
+  /** The id of its application. */
+  readonly application: string;
 }
 
 export type Platform = 'shoal' | 'kubernetes';
@@ -156,6 +165,13 @@ export const hasWeakness = ({ quorumLost, outcomes }: Trial): boolean =>
 
 export const isSurvived = ({ quorumLost, outcomes }: Trial): boolean =>
   !quorumLost && Object.values(outcomes).every((outcome) => severity(outcome) < weakFrom);
+
+/** Whether every weakness that the failure shows is an interruption which ends by itself. */
+export function recoversAlone({ quorumLost, outcomes }: Trial): boolean {
+  const isPassing = ({ belowBudgetSeconds, ...outcome }: Outcome): boolean =>
+    outcome.downSeconds !== null && belowBudgetSeconds !== null && severity({ ...outcome, downSeconds: 0 }) < weakFrom;
+  return !quorumLost && Object.values(outcomes).every(isPassing);
+}
 
 export function verdict(outcome: Outcome | undefined): string {
   if (outcome === undefined) return 'stays up';

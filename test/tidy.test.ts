@@ -58,15 +58,15 @@ const entries = [
   /^runtime\/engines\/watchdog\/main\.ts$/, /^runtime\/storage\/(volumes\/worker-main|replicated\/hasher-main|tasks\/main)\.ts$/,
   /^runtime\/engines\/process\/planner-main\.ts$/, /^runtime\/rig\/dialer-main\.ts$/, /^runtime\/peer\/stop-volumes-main\.ts$/,
   /^test\/differential\/rehearse\/findings\.ts$/, /^test\/unit\/actors\/leader\/count-work\.ts$/,
-  /^test\/contract\/lending-node\.ts$/,
+  /^test\/contract\/(export|lending)-node\.ts$/, /^test\/trials\/partial-loads\/load-until\.ts$/,
   /^sim\/swarm\/mutants\/(hook|worker)\.ts$/,
   /^sim\/programs\/bindings\/(main|self-test)\.ts$/,
   /^sim\/scenario\/runner\/calls\/module-main\.ts$/,
   /^sim\/real\/image\/launcher\.ts$/,
   /^sim\/page\/client\/main\.ts$/, /^runtime\/dashboard\/client\/main\.tsx$/,
   /^(runtime|sim)\/index\.ts$/, /^sim\/(lab|rehearse|scenario\/examine|scenario\/explore\/crash-search)\/worker\.ts$/, /^sim\/scenario\/runner\/seed-worker\.ts$/,
-  /^test\/trials\/([\w-]+|arm64\/package|pools\/clients|consistency\/preload|isolation\/crowd|load\/(roles|visitor)|registry\/gate|supervision\/inject|team\/browse)\.ts$/,
-  /^bench\/hosts\/([\w-]+|cascades\/clients|witness-rates\/writer)\.ts$/, /^test\/searches\/[\w-]+\.ts$/,
+  /^test\/trials\/([\w-]+|arm64\/package|pools\/clients|consistency\/preload|(isolation|updates)\/crowd|load\/(roles|visitor)|node-services\/turn-client|registry\/gate|supervision\/inject|team\/browse)\.ts$/,
+  /^bench\/hosts\/([\w-]+|busy-dns\/writers|cascades\/clients|write-modes\/loads|witness-rates\/writer)\.ts$/, /^test\/searches\/[\w-]+\.ts$/,
   /\.test\.ts$/];
 
 /** What the core may not touch, and why. */

@@ -20,6 +20,7 @@ import type { KubeletFront } from './kubelet/front.ts';
 import { agentList } from './list.ts';
 import type { AgentName, AgentNamed } from './list.ts';
 import type { PathAgent } from './paths/agent.ts';
+import type { ServiceAgent } from './service/agent.ts';
 import { shutDownPods } from './shutdown.ts';
 import type { ShutdownGrace } from './shutdown.ts';
 
@@ -32,6 +33,7 @@ export interface Agents {
     isFailing(): boolean;
   };
   readonly failed: FailureReport['failed'];
+  readonly whenDropped: ServiceAgent['whenDropped'];
   start(): void;
   /** Starts the agents, or tells them that the state they started on is now current. */
   caughtUp(): void;
@@ -162,6 +164,7 @@ export function createAgents(services: PeerServices, readinessChanged: () => voi
       handOver: (done) => step('floating-ip', (agent, next) => agent.handOver(next), done),
     },
     failed: (failure, object) => named('failure-report').call((report) => report.failed(failure, object)),
+    whenDropped: (question, done) => named('services').call((agent) => agent.whenDropped(question, done)),
     reviewReadiness,
     start,
     findings: () => active.flatMap((agent) => agent.call((it) => it.finding?.()) ?? []),

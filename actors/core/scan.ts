@@ -25,6 +25,10 @@ export function advance<Result>(scan: Scan<Result>): IteratorResult<void, Result
   return step;
 }
 
+/** How much longer to rest after a review that waited or worked this long, so that reviews leave a busy thread alone. */
+export const restAfterLateReview = (lateMs: number): number =>
+  Math.min(limits.lateReviewRestMsMax, limits.lateReviewRestFactor * Math.max(0, lateMs));
+
 export function finish<Result>(scan: Scan<Result>): Result {
   let step = scan.next();
   while (step.done !== true) step = scan.next();

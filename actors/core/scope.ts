@@ -71,7 +71,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
     owned,
   };
 
-  const { host, usage, callouts, auditAddresses } = parent;
+  const { host, usage, callouts, auditAddresses, askRoutes } = parent;
   const services: PeerServices = {
     ...parent,
     clock,
@@ -111,6 +111,7 @@ export function createScope(parent: PeerServices, enter: (work: () => void) => v
       },
     }),
     ...(usage && { usage: (wanted, done) => usage(wanted, guarded(done)) }),
+    ...(askRoutes && { askRoutes: (peers, question, done) => askRoutes(peers, question, guarded(done)) }),
     ...(callouts && {
       callouts: { ...callouts, ask: (progress, calls, done) => callouts.ask(progress, calls, guarded(done)) },
     }),

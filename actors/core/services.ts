@@ -61,6 +61,12 @@ export interface SignedTokens {
   request(request: TokenRequest): string | null;
 }
 
+/** Asks whether a node's rules have dropped a pod's address, and follow a state no older than `revision`. */
+export interface RouteQuestion {
+  readonly ip: string;
+  readonly revision: number;
+}
+
 export interface PeerServices {
   readonly self: {
     readonly isWorker?: true;
@@ -106,6 +112,8 @@ export interface PeerServices {
   readonly host?: HostServices;
   /** Measures CPU and memory on these nodes. A node that doesn't answer in time is left out. */
   usage?(wanted: UsageWanted, done: (found: UsageFound) => void): void;
+  /** Only on a member: tells whether all these nodes have dropped the address within a drain's time. */
+  askRoutes?(peers: readonly PeerId[], question: RouteQuestion, done: (isDropped: boolean) => void): void;
   /** Calls to webhooks and aggregated APIs; left out where nobody is called. */
   readonly callouts?: Pick<Callouts, 'ask' | 'close'>;
   /** What is known of a member or worker; a `stranger` is neither by the log: it was taken out, or never let in. */
@@ -119,6 +127,8 @@ export interface PeerServices {
   isFlapping?(peer: PeerId): boolean;
   /** Only for the leader's actors: whether their writes have queued up within this time, by default a few seconds. */
   isBacklogged?(withinMs?: number): boolean;
+  /** Only for the leader's actors: urgent work is being held back, which counts as a backlog that has just ended. */
+  reportBacklog?(): void;
   trace(area: string, what: string, fields: Readonly<Record<string, string | number | boolean | null>>): void;
   /** Where supervisors report. Without it, a throw is not contained. */
   readonly failures?: Failures | undefined;

@@ -12,6 +12,9 @@ export function withBacklogMeter(services: PeerServices): PeerServices {
   return {
     ...services,
     isBacklogged: (withinMs = limits.backlogMemoryMs) => services.nowMs() < untilMs + withinMs,
+    reportBacklog() {
+      untilMs = Math.max(untilMs, services.nowMs());
+    },
     submit(ops, fence, done) {
       const sinceMs = services.nowMs();
       opsUnderWay += ops.length;

@@ -59,14 +59,16 @@ import { persistentVolumeController } from './controllers/volume/volumes.ts';
 import { createFencingController } from './node/fencing.ts';
 import type { LeaseAges } from './node/lease-ages.ts';
 import { podCollectionController } from './node/pod-collection.ts';
+import { createDrainController } from './controllers/network/drains.ts';
 import { handoverController } from './controllers/network/handovers.ts';
 import { middlewaresController } from './controllers/ingress/middlewares.ts';
 import { createPlanner } from './planner/controller.ts';
 import type { SchedulerActor } from './scheduler/machine.ts';
-import { ingressBackendsController } from './controllers/ingress/backends.ts';
+import { createIngressBackends } from './controllers/ingress/backends.ts';
 import { certificateCopiesController } from './controllers/ingress/certificate-copies.ts';
 import { createDomainChecks } from './controllers/ingress/domain-checks.ts';
 import { domainClaimsController } from './controllers/ingress/domain-claims.ts';
+import { routeBackendsController } from './controllers/ingress/route-backends.ts';
 import { createZoneController } from './controllers/zone/controller.ts';
 import type { PeerServices } from '../core/services.ts';
 import { createVolumeTaskController } from './controllers/volume-task/controller.ts';
@@ -84,6 +86,8 @@ interface ControllerEntry {
   readonly author: Author;
   /** `--pause all` stops the group `workloads`. Node lifecycle, volumes, endpoints and garbage collection go on. */
   readonly group: 'workloads' | 'cluster';
+  /** Events are a third of all changes, so only controllers that look after objects of every kind hear of them. */
+  readonly hearsEvents?: true;
 }
 
 /** What outlasts a controller's restart. */
@@ -119,11 +123,11 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(priorityClassesController), author: unchecked, group: 'cluster' },
   { ...stateless(defaultClassController), author: unchecked, group: 'cluster' },
   { ...stateless(aggregationController), author: unchecked, group: 'cluster' },
-  { ...stateless(namespaceController), author: account('namespace-controller'), group: 'cluster' },
+  { ...stateless(namespaceController), author: account('namespace-controller'), group: 'cluster', hearsEvents: true },
   { ...stateless(definitionController), author: unchecked, group: 'cluster' },
   { ...stateless(apiServicesController), author: unchecked, group: 'cluster' },
   { ...stateless(availabilityController), author: unchecked, group: 'cluster' },
-  { name: 'resourcequota', define: createQuotaController, author: unchecked, group: 'cluster' },
+  { name: 'resourcequota', define: createQuotaController, author: unchecked, group: 'cluster', hearsEvents: true },
   { ...stateless(policyStatusController), author: unchecked, group: 'cluster' },
   { ...stateless(serviceAccountController), author: unchecked, group: 'cluster' },
   { ...stateless(tokenSecretsController), author: unchecked, group: 'cluster' },
@@ -180,14 +184,21 @@ export const controllers: readonly ControllerEntry[] = [
   { ...stateless(dnsServiceController), author: unchecked, group: 'cluster' },
   { ...stateless(healthCheckPortsController), author: unchecked, group: 'cluster' },
   { ...stateless(portConflictsController), author: unchecked, group: 'cluster' },
-  { ...stateless(ingressBackendsController), author: unchecked, group: 'cluster' },
+  { name: 'ingress-backends', define: createIngressBackends, author: unchecked, group: 'cluster' },
+  { ...stateless(routeBackendsController), author: unchecked, group: 'cluster' },
   { ...stateless(middlewaresController), author: unchecked, group: 'cluster' },
   { ...stateless(handoverController), author: unchecked, group: 'cluster' },
+  { name: 'drains', define: createDrainController, author: unchecked, group: 'cluster' },
   { ...stateless(domainClaimsController), author: unchecked, group: 'cluster' },
   { ...stateless(certificateCopiesController), author: unchecked, group: 'cluster' },
   { ...stateless(disruptionController), author: unchecked, group: 'cluster' },
   { ...stateless(podCollectionController), author: account('pod-garbage-collector'), group: 'cluster' },
-  { ...stateless(garbageController), author: account('generic-garbage-collector'), group: 'cluster' },
+  {
+    ...stateless(garbageController),
+    author: account('generic-garbage-collector'),
+    group: 'cluster',
+    hearsEvents: true,
+  },
   { ...stateless(eventController), author: unchecked, group: 'cluster' },
   // Its memory only ever holds evictions back, so starting without it could evict early.
   {

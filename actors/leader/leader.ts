@@ -5,7 +5,9 @@
 // What always holds: every write carries the term it was made under, so that what this leader still has under
 // way when it is deposed is refused.
 
+import { splitKey } from '../../cluster/ids.ts';
 import type { PeerId, Term } from '../../cluster/ids.ts';
+import { resources } from '../../cluster/objects/objects.ts';
 import { levelOf } from '../../cluster/state/level.ts';
 import type { Change } from '../../cluster/state/types.ts';
 import { createController } from './controllers/controller.ts';
@@ -64,8 +66,9 @@ export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: 
     predict: (pod, without) => scheduler?.call((child) => child.predict(pod, without)) ?? null,
   };
   const running = controllers.filter(({ name }) => runs(name))
-    .map(({ name, define, author }) =>
-      superviseController(services, term, name, (own) => ({ ...define(own, shared), author })));
+    .map(({ name, define, author, hearsEvents }, at) =>
+      ({ ...superviseController(services, term, name, (own) => ({ ...define(own, shared), author })), hearsEvents, at }));
+  const hearingEvents = running.filter(({ hearsEvents }) => hearsEvents);
   let stopped = false;
   let level = levelOf(services.state());
   services.trace('leader', 'started', { term });
@@ -77,9 +80,10 @@ export function createLeaderActors(given: PeerServices, term: Term, leaseAges?: 
       // Each change goes to all controllers before the next, so that `splitKey` parses its key only once.
       const woken: string[][] = [];
       for (const change of changes) {
-        running.forEach(({ keysOf }, at) => {
-          for (const key of keysOf(change)) (woken[at] ??= []).push(key);
-        });
+        for (const { keysOf, at } of splitKey(change.key).resource === resources.events ? hearingEvents : running) {
+          const keys = keysOf(change);
+          if (keys.length > 0) for (const key of keys) (woken[at] ??= []).push(key);
+        }
       }
       woken.forEach((keys, at) => running[at]?.call((controller) => controller.wake(keys)));
       // A new feature level changes what is due for objects that haven't changed.

@@ -160,6 +160,9 @@ export function routeStream(api: ApiServer, from: PeerId, message: StreamMessage
     case 'usage-ask':
     case 'usage-reply':
       return api.usages.message(from, message);
+    case 'routes-ask':
+    case 'routes-reply':
+      return api.routes.message(from, message);
     default:
       return unreachable(message);
   }

@@ -109,6 +109,7 @@ export function createPeer(
   const { peer, services, agents, health, runtime, readiness }: ConnectedPeer = base.connect({
     services: memberServices(core, {
       replication, membership, workers, callouts, usage: (wanted, done): void => api.usages.find(wanted, done),
+      askRoutes: (peers, question, done): void => api.routes.ask(peers, question, done),
     }),
     forAgents: asKubelet,
     progress: replication.progress,
@@ -131,7 +132,7 @@ export function createPeer(
     founding.leads(term);
   });
   const api = createApiServer(core, {
-    replication, membership, kubelet: agents.kubelet, callouts, phase: phaseNow,
+    replication, membership, kubelet: agents.kubelet, callouts, phase: phaseNow, whenDropped: agents.whenDropped,
     runtimeMetrics: runtime.families, paths: agents.paths, leaderFigures: leadership.figures,
     findings: health.findings, worker: workers.get, liveness: services.liveness, host: services.host,
   });

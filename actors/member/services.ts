@@ -13,15 +13,17 @@ export interface MemberSources {
   readonly membership: Pick<Membership, 'has' | 'isWitness'>;
   readonly callouts: Callouts;
   readonly usage: NonNullable<PeerServices['usage']>;
+  readonly askRoutes: NonNullable<PeerServices['askRoutes']>;
   readonly workers?: Pick<WorkerServer, 'liveness'>;
 }
 
 export function memberServices({ config }: Core, sources: MemberSources): LinkServices {
-  const { replication, membership, workers, callouts, usage } = sources;
+  const { replication, membership, workers, callouts, usage, askRoutes } = sources;
   return {
     self: { nodeInfo: { ...config.nodeInfo, 'shoal.dev/api-port': String(config.apiPort) } },
     callouts,
     usage,
+    askRoutes,
     submit: replication.commands.submit,
     liveness: (peer) =>
       workers?.liveness(peer) ?? { ...replication.gossip.liveness(peer), stranger: !membership.has(peer) },

@@ -38,6 +38,7 @@ export interface LinkServices extends Pick<
   | 'ping'
   | 'isFlapping'
   | 'usage'
+  | 'askRoutes'
   | 'callouts'
   | 'signedTokens'
   | 'auditAddresses'

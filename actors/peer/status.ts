@@ -7,6 +7,7 @@ import type { UpgradeMode } from '../../cluster/state/level.ts';
 import type { NetworkStats } from '../../cluster/ports.ts';
 import type { BackupStatus } from '../../cluster/protocol/backups.ts';
 import type { Liveness } from '../../cluster/protocol/gossip.ts';
+import type { Culprit } from '../../cluster/protocol/dashboard.ts';
 import type { ProblemReason } from '../../cluster/protocol/problem-kinds.ts';
 import type { Survival } from '../../cluster/protocol/dependencies.ts';
 import type { Transfer } from '../../cluster/objects/records/backups/task-progress.ts';
@@ -69,6 +70,8 @@ export interface PeerStatus {
   readonly probesPaths?: boolean;
   /** Absent if the cluster has none. */
   readonly floatingIPs?: readonly FloatingIpStatus[];
+  /** How many nodes have GPUs, which /shoal/v1/gpus lists. Absent if none has. */
+  readonly gpuNodes?: number;
   /** Absent if none are scheduled. */
   readonly backups?: readonly BackupStatus[];
   /** The backups, restores and moves that are in a long step. */
@@ -98,6 +101,8 @@ export interface Problem {
   readonly heldUntil?: string;
   /** Set if it follows from a lost node: `node/NAME`, the subject of that node's own problem. */
   readonly causedBy?: string;
+  /** Set if it is a problem of the workload's pods. */
+  readonly culprit?: Culprit;
 }
 
 export interface FloatingIpStatus {

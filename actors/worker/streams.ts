@@ -5,7 +5,7 @@ import type { PeerId } from '../../cluster/ids.ts';
 import type { ContainersEvent } from '../../cluster/ports.ts';
 import { decodeMessage, isRefusal } from '../../cluster/wire.ts';
 import { passesToWorker } from '../../cluster/workers/relay.ts';
-import type { KubeletFront } from '../agents/kubelet/front.ts';
+import type { Agents } from '../agents/agents.ts';
 import type { RuntimeCalls } from '../agents/runtime.ts';
 import type { StatsPages } from '../agents/stats/pages.ts';
 import type { Core } from '../core/core.ts';
@@ -13,6 +13,7 @@ import { senderOf } from '../core/send.ts';
 import { createActorQueries } from '../node-api/actor-queries.ts';
 import { createKubeletPages } from '../node-api/kubelet-pages.ts';
 import { kubeletMetricsPage } from '../node-api/metrics.ts';
+import { createRouteQueries } from '../node-api/route-queries.ts';
 import { createServedFlows } from '../node-api/served-flows.ts';
 import { createLogStreams } from '../node-api/streams.ts';
 import { createUsages } from '../node-api/usage.ts';
@@ -28,7 +29,7 @@ export interface Streams {
   detached(): void;
 }
 
-export function createStreams(core: Core, kubelet: KubeletFront, runtime: RuntimeCalls): Streams {
+export function createStreams(core: Core, { kubelet, whenDropped }: Agents, runtime: RuntimeCalls): Streams {
   const hooks = { send: senderOf(core), lives: () => false, ended: () => undefined };
   const page: StatsPages = (path, done) =>
     path === '/metrics'
@@ -42,6 +43,7 @@ export function createStreams(core: Core, kubelet: KubeletFront, runtime: Runtim
   const usages = createUsages(core, { ...hooks, measure: kubelet.usage.measure });
   const pages = createKubeletPages(core, page, hooks.lives),
     actors = createActorQueries(core);
+  const routes = createRouteQueries(core, whenDropped);
   const callers = new Set<PeerId>();
 
   return {
@@ -63,6 +65,8 @@ export function createStreams(core: Core, kubelet: KubeletFront, runtime: Runtim
           return void flows.message(from, message);
         case 'usage-ask':
           return usages.message(from, message);
+        case 'routes-ask':
+          return routes.message(from, message);
         case 'page-ask':
           return pages.message(from, message);
         case 'actors-ask':

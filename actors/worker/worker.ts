@@ -96,7 +96,7 @@ export function createWorker(
     describe: () => describeLog(store),
     status: () => workerStatus(core, store, phase(), link.member(), peers.liveness),
   });
-  const streams = createStreams(core, agents.kubelet, runtime);
+  const streams = createStreams(core, agents, runtime);
 
   function beatNow(): void {
     link.readinessChanged();

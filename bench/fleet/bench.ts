@@ -21,9 +21,19 @@ import { probePath } from './sample.ts';
 
 type PhaseName = keyof typeof phases;
 
-const usage = `usage: npm run bench fleet -- [--nodes COUNT] [--pods COUNT] [PHASE...]
+const usage = `usage: npm run bench fleet -- [--nodes COUNT] [--pods COUNT] [--closed] [PHASE...]
+  --closed: every namespace is closed, as that of a Compose project is
   phases: ${Object.keys(phases).join(' ')}`;
-const columns = ['phase', 'seconds', 'CPU s', 'longest event, ms', '99% of writes, ms', 'elections', 'state, MiB'];
+const columns = [
+  'phase',
+  'seconds',
+  'CPU s',
+  'longest event, ms',
+  '99% of writes, ms',
+  'elections',
+  'log entries',
+  'state, MiB',
+];
 const objectives = { writeMs: 1_000, eventMs: 200 };
 const writesPerSecond = 10;
 const progressSeconds = 30;
@@ -32,6 +42,7 @@ export function benchFleet(args: string[]): void {
   const options = {
     nodes: { type: 'string', default: '1000' },
     pods: { type: 'string' },
+    closed: { type: 'boolean', default: false },
     help: { type: 'boolean' },
   } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
@@ -46,7 +57,7 @@ export function benchFleet(args: string[]): void {
   }
   if (!nodeFlags.every((flag) => process.execArgv.includes(flag))) return runWithPeerFlags(args);
   countBuffersWithHeap();
-  const fleet = startFleet({ nodes, pods });
+  const fleet = startFleet({ nodes, pods, isClosed: values.closed });
   const { applications, pods: made } = fleet.population;
   const title = `${count(nodes)} nodes, ${count(made)} pods, ${count(applications.length)} Deployments: the busiest member`;
   console.log(columns.join(' | '));
@@ -79,6 +90,7 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
   const { world, members, usages, workers } = fleet;
   const term = (): number => Math.max(...members.map(({ life }) => life?.peer.log().term ?? 0));
   const firstTerm = term();
+  const firstRevision = fleet.state().revision;
   const writes: { readonly sentMs: number; tookMs?: number }[] = [];
   const wronglyDown = new Set<string>();
   for (const each of usages) Object.assign(each, { busyMs: 0, longestEventMs: 0 });
@@ -117,7 +129,8 @@ export function measure(fleet: Fleet, name: PhaseName): string[] {
   const missed = missedIn(phase, { isOver, seconds, writeMs, eventMs, elections, wronglyDown: wronglyDown.size });
   if (missed.length > 0) process.exitCode = 1;
   const mebibytes = stateBytes(fleet.state()) / 2 ** 20;
-  const row = [name, count(seconds), cpuSeconds.toFixed(1), ...[eventMs, writeMs, elections, mebibytes].map(count)];
+  const counts = [eventMs, writeMs, elections, fleet.state().revision - firstRevision, mebibytes].map(count);
+  const row = [name, count(seconds), cpuSeconds.toFixed(1), ...counts];
   // A large run takes many minutes, and may be cut short.
   console.log(`${row.join(' | ')}${missed.length > 0 ? `  MISSED: ${missed.join('; ')}` : ''}`);
   phase.end?.();

@@ -6,6 +6,7 @@ import { disruptionController } from '../../actors/leader/controllers/disruption
 import { gather } from '../../actors/leader/controllers/endpoints/endpoints.ts';
 import { endpointSliceController } from '../../actors/leader/controllers/endpoints/endpointslice.ts';
 import { spareImageController } from '../../actors/leader/controllers/images/spares.ts';
+import { closedNamespacesController } from '../../actors/leader/controllers/network/closed-namespaces.ts';
 import { createQuotaController } from '../../actors/leader/controllers/quota.ts';
 import { withAt } from '../../cluster/objects/fields.ts';
 import { keyOf, resources } from '../../cluster/objects/objects.ts';
@@ -38,6 +39,7 @@ export function addDerived(contents: Making, newUid: () => string): void {
   const services = list(contents, resources.services).map((service) => keyOf(resources.services, service));
   const endpoints = { allKeys: () => services, reconcile: gather };
   const stateful = [createQuotaController(), createDaemonSetController()];
+  runOnce(closedNamespacesController);
   [endpointSliceController, endpoints, disruptionController, ...stateful, spareImageController].forEach(runOnce);
   for (const record of list<SpareImages>(contents, spareImages)) {
     const holders = record.holders.map((holder) => ({ ...holder, isReady: true }));

@@ -92,6 +92,11 @@ function killLeader({ world, workers, leader }: Fleet): Phase {
 
 const isReadyCopy = (pod: Pod): boolean => pod.metadata.name.startsWith('app-') && isReadyReplica(pod);
 
+function secondsToReplace(nodes: number, pods: number): number {
+  if (nodes <= 1_000) return 120;
+  return pods <= 50_000 ? 300 : 600;
+}
+
 function loseThird({ workers, population, state }: Fleet): Phase {
   for (const worker of workers) if (worker.node.zone === 0) worker.powerOff();
   const live = [sample.node, ...workers.filter((worker) => worker.isUp()).map(({ node }) => node.name)];
@@ -102,7 +107,7 @@ function loseThird({ workers, population, state }: Fleet): Phase {
   const spared = countReady();
   return {
     secondsMax: 900,
-    secondsWanted: workers.length <= 1_000 ? 120 : 300,
+    secondsWanted: secondsToReplace(workers.length, population.pods),
     isOver: () => countReady() >= population.pods,
     progress: () => `${count(countReady() - spared)} of ${count(population.pods - spared)} pods were back`,
   };

@@ -5,6 +5,7 @@ import { present } from '../../cluster/assert.ts';
 import { peerId } from '../../cluster/ids.ts';
 import type { ObjectKey, PeerId } from '../../cluster/ids.ts';
 import { at, withAt } from '../../cluster/objects/fields.ts';
+import { closedLabel, closedToIncoming } from '../../cluster/objects/network/closed-namespace.ts';
 import { ingressNames } from '../../cluster/objects/network/ingress.ts';
 import { owningPeer, zoneLabel } from '../../cluster/objects/network/node-network.ts';
 import type { Deployment, KubeObject, Node, Pod, ReplicaSet, Service } from '../../cluster/objects/types.ts';
@@ -21,6 +22,8 @@ import { addStoredImages } from './stored-images.ts';
 export interface Size {
   readonly nodes: number;
   readonly pods: number;
+  /** Whether the applications' namespaces are closed. */
+  readonly isClosed?: boolean;
 }
 
 export interface ThinNode {
@@ -77,9 +80,9 @@ export function populate(state: State, size: Size): Population {
 
   const namespaces = Math.ceil(size.nodes / nodesPerNamespace);
   for (let number = 0; number < namespaces; number++) {
-    for (const kind of ['Namespace', 'ResourceQuota']) {
-      copier.copy(kind, { [sample.namespace]: `team-${number}`, [`${sample.app}.example.com`]: '' });
-    }
+    const renames = { [sample.namespace]: `team-${number}`, [`${sample.app}.example.com`]: '' };
+    copier.copy('Namespace', renames, (made) => (size.isClosed === true ? closed(made) : made));
+    copier.copy('ResourceQuota', renames);
   }
   const applications = mix
     .flatMap(({ replicas, share }) => Array<number>(Math.round((size.pods * share) / replicas)).fill(replicas))
@@ -101,6 +104,9 @@ export function populate(state: State, size: Size): Population {
   const runningStatus = present(copier.pattern<Pod>('Pod').status, "the sample pod's status");
   return { contents, nodes, applications, pods, runningStatus };
 }
+
+const closed = (namespace: KubeObject): KubeObject =>
+  withAt(namespace, 'metadata.labels', { ...namespace.metadata.labels, [closedLabel]: closedToIncoming });
 
 function createCopier(contents: Making, newUid: () => string): Copier {
   const isProxy = ({ kind, metadata }: KubeObject): boolean =>

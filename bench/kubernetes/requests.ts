@@ -17,14 +17,20 @@ export const createConfigMap = ({ api, namespace }: Omit<Setup, 'image'>, name: 
     data,
   });
 
+export const getConfigMap = ({ api, namespace }: Omit<Setup, 'image'>, name: string): Promise<Buffer> =>
+  api.call('GET', `/api/v1/namespaces/${namespace}/configmaps/${name}`);
+
+export const patchConfigMap = ({ api, namespace }: Omit<Setup, 'image'>, name: string, n: string): Promise<Buffer> =>
+  api.call('PATCH', `/api/v1/namespaces/${namespace}/configmaps/${name}`, { data: { n } });
+
 async function run({ api, namespace }: Setup): Promise<Figure[]> {
   const path = `/api/v1/namespaces/${namespace}/configmaps`;
   let created = 0,
     patched = 0;
   const create = (): Promise<Buffer> => createConfigMap({ api, namespace }, `c${created++}`);
-  const get = (n: number): Promise<Buffer> => api.call('GET', `${path}/c${n % hotObjects}`);
+  const get = (n: number): Promise<Buffer> => getConfigMap({ api, namespace }, `c${n % hotObjects}`);
   const patch = (n: number): Promise<Buffer> =>
-    api.call('PATCH', `${path}/c${n % hotObjects}`, { data: { n: String(patched++) } });
+    patchConfigMap({ api, namespace }, `c${n % hotObjects}`, String(patched++));
 
   for (const warmUp of [create, get, patch]) await inParallel(1_000, 32, warmUp);
   const figures = [

@@ -9,6 +9,8 @@ export const addLimits = {
   settleMs: 10_000,
   /** A clock that differs by more gets a warning. Tokens allow a minute, and an hour keeps peers apart. */
   clockWarningMs: 120_000,
+  /** New machines that get their software at the same time. The copies of the release share this computer's uplink. */
+  installationsAtOnce: 8,
   /** Machines between which ports are tried. Each sends to all the others at once. */
   portHostsMax: 32,
   /** How long a request is repeated while no member takes it: enough for an election, or a lone peer's restart. */

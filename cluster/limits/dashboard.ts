@@ -10,8 +10,10 @@ export const dashboardLimits = {
   /** The newest events of one object, and the characters of each message: more than anyone reads on a page. */
   eventsMax: 100,
   eventCharsMax: 2_000,
-  /** The cause of a pod's or workload's trouble. The full text is on its page. */
-  causeCharsMax: 300,
+  /** The cause of a pod's or workload's trouble: enough for a registry's error. The full text is on its page. */
+  causeCharsMax: 600,
+  /** The further pods that a problem names. Those of a larger workload would swell the status. */
+  otherCulpritsMax: 200,
   /** How often a node is asked for its use while a page shows it, how long the answer is kept, and how many are asked at once. */
   usageRefreshMs: 10_000,
   usageKeptMs: 120_000,

@@ -9,6 +9,8 @@ export const failoverLimits = {
   replacedOverQuotaMs: 60_000,
   /** How often a ReplicaSet looks at its replaced pods. Changes of their nodes don't wake it. */
   replacedRecheckMs: 1_000,
+  /** The same while the leader has a backlog, and none of those pods is ready again. */
+  replacedBacklogRecheckMs: 15_000,
   /** Default time for a node that is expected back: enough for an upgrade or an ordinary reboot. */
   restartGraceSeconds: 120,
   /** Time for a node that fails a check of its own, other than the engine's: enough to ride out a disk that hiccups. */

@@ -48,13 +48,22 @@ export const leaderLimits = {
   /** With more pods, each member reviews the applications' problems in slices, and rests this long in between. */
   scannedAtOncePodsMax: 5_000,
   applicationReviewMs: 5_000,
+  /** A review of the whole cluster that was held up also rests for this multiple of the delay, up to the bound. */
+  lateReviewRestFactor: 8,
+  lateReviewRestMsMax: 30_000,
   reviewSlicePauseMs: 100,
   /** The leader has a backlog while it has this many operations under way, and load delays them by this much. */
   backlogOpsMin: 64,
   backlogDelayMs: 120,
-  /** It counts as over once no write was that late for this long. A write that can wait is put off up to the bound. */
+  /** It counts as over once no write was that late for this long. */
   backlogMemoryMs: 5_000,
-  putOffMsMax: 60_000,
+  /** In a backlog, a write that can wait does so for this long. After that, a few of each controller go in each tick. */
+  putOffMs: 60_000,
+  putOffTickMs: 250,
+  putOffPerBusyTick: 2,
+  /** Once the leader has kept up for this long, more go, however long they have waited. */
+  putOffCalmMs: 2_000,
+  putOffPerCalmTick: 32,
   /** Pods scheduled in one event, for the same reason, and bindings that share one command. */
   podsScheduledPerTurn: 32,
   bindingsPerCommand: 32,

@@ -26,6 +26,12 @@ export const notificationLimits = {
   problemsPerMessageMax: 100,
   /** Slack cuts a text at 4,000 characters. */
   textCharsMax: 3_500,
+  /** Discord refuses a longer text. */
+  discord: { textCharsMax: 2_000 },
+  /** Teams drops a message of over 28 KB, after its workflow has answered with success. */
+  teams: { bodyBytesMax: 28_000 },
+  /** ntfy refuses a longer text, and JSON of 128 KiB or more. */
+  ntfy: { textBytesMax: 4_096, bodyBytesMax: 131_000 },
   messageCharsMax: 1_000,
   nameCharsMax: 63,
   /** Any colleague can deploy, so messages about releases are this far apart, and name at most this many. */

@@ -28,7 +28,7 @@ export const podNetworkLimits = {
    * nft commands slower, while a rule only costs a new connection one more comparison.
    */
   endpointRulesMax: 16,
-  /** Labels per namespace by which pods are indexed for selectors. A selector of other labels scans its namespace. */
+  /** Labels per namespace by which pods are indexed for selectors. A selector of other labels reads all pods that have them. */
   indexedLabelsMax: 16,
   /** Nodes behind the Service `kubernetes`. Every node has a rule for each, and hears of each change. */
   apiEndpointsMax: 16,

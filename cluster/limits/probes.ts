@@ -38,4 +38,10 @@ export const probeLimits = {
    * isn't ready.
    */
   deployedStartMs: 300_000,
+  /**
+   * For this long after its start, the closed port of such a container is tried again after a fifth of its age, and
+   * that counts as no failure. Most servers listen within a fraction of a second.
+   */
+  quickStartMs: 5_000,
+  quickIntervalMsMin: 100,
 } as const;

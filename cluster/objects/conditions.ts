@@ -11,7 +11,10 @@ export function conditionOf(
   return conditions?.find((condition) => condition.type === type) ?? null;
 }
 
-/** On an operator's pod, from the loss of its node until that returns. See `state/applications/operated-pods.ts`. */
+/**
+ * On an operator's pod, from the loss of its node until that returns. See `state/applications/operated-pods.ts`. Also on
+ * a global service's pod that wasn't ready then.
+ */
 export const nodeLostCondition = 'shoal.dev/NodeLost';
 
 const holds = (pod: Pod, type: string): boolean => conditionOf(pod.status?.conditions, type)?.status === 'True';

@@ -2,6 +2,7 @@
 // keeps and the manual's list all follow from this table. A test fails on a key that the source uses but it lacks.
 
 import type { Feature } from '../features.ts';
+import { parsePortRanges } from './values/port-ranges.ts';
 
 export type KeyDeclaration = {
   readonly is: 'label' | 'annotation';
@@ -20,7 +21,7 @@ export type KeyDeclaration = {
 );
 
 interface Value {
-  readonly pattern: RegExp;
+  readonly pattern: Pick<RegExp, 'test'>;
   readonly expected: string;
 }
 
@@ -36,7 +37,12 @@ const portList: Value = {
   pattern: /^(none|\d+\/(TCP|UDP)(,\d+\/(TCP|UDP))*)$/,
   expected: '"none" or a list such as 25/TCP,53/UDP',
 };
+const portRanges: Value = {
+  pattern: { test: (value) => parsePortRanges(value) !== null },
+  expected: 'a list of ranges such as 10000-13000/UDP, which overlap neither each other nor the node ports',
+};
 const replicas: Value = { pattern: /^(\d+|majority)$/, expected: 'a whole number or "majority"' };
+const secretName: Value = { pattern: /^[a-z\d]([a-z\d.-]{0,251}[a-z\d])?$/, expected: 'the name of a Secret' };
 const time: Value = { pattern: /^\d{4}-\d\d-\d\dT/, expected: 'a time such as 2030-01-31T12:00:00Z' };
 const text: Value = { pattern: /^/, expected: 'text' };
 
@@ -108,7 +114,7 @@ export const keyTable = {
     help: 'The certificate that it orders.',
   },
   'check-path': {
-    is: 'annotation', on: ['Ingress'], setBy: 'user', value: path, restore: 'keep', needs: null,
+    is: 'annotation', on: ['Ingress', 'HTTPRoute'], setBy: 'user', value: path, restore: 'keep', needs: null,
     help: "A path that the [domain's check](ingress.md#checks-of-domains) may request.",
   },
   'closed': {
@@ -224,7 +230,7 @@ export const keyTable = {
     help: 'Pods [stop](../guides/storage.md#claims) if they write to a local volume that has outgrown its size.',
   },
   'external-ipv6': {
-    is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    is: 'annotation', on: ['Ingress', 'HTTPRoute'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'Its [AAAA records](../guides/ipv6.md#aaaa-records) lead to a proxy in front of the cluster.',
   },
   'failures': {
@@ -258,6 +264,18 @@ export const keyTable = {
   'former-min-copies': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The minimum that it gets back once the cluster has [enough servers](../operating/small-clusters.md#copies).',
+  },
+  'gpu-needs': {
+    is: 'annotation', on: ['Pod'], setBy: 'user', value: text, restore: 'keep', needs: 'gpus',
+    help: 'Which GPUs its containers with `shoal.dev/shared-gpu` get, as JSON.',
+  },
+  'gpus': {
+    is: 'annotation', on: ['Node'], setBy: 'node', restore: 'drop', needs: null,
+    help: 'Its GPUs, and the state of their driver.',
+  },
+  'gpus-allowed': {
+    is: 'label', on: ['Namespace'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
+    help: 'Although it is [confined](../operating/colleagues.md#confinement), its pods may use GPUs.',
   },
   'halted-revision': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -403,6 +421,10 @@ export const keyTable = {
     is: 'annotation', on: ['Node', 'VolumeAttachment'], setBy: 'node', restore: 'keep', needs: null,
     help: "The identity of the node's peer.",
   },
+  'port-ranges': {
+    is: 'annotation', on: ['Service'], setBy: 'user', value: portRanges, restore: 'keep', needs: 'port-ranges',
+    help: 'Such as `10000-13000/UDP`. The listed port 10000 then stands for [the whole range](deploying.md#ranges-of-ports), and each port keeps its number.',
+  },
   'preview': {
     is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'original', needs: null,
     help: 'It is a [preview](../guides/previews.md): its holder, domains, lifetime and age, as JSON.',
@@ -483,6 +505,10 @@ export const keyTable = {
     is: 'annotation', on: ['Namespace'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The backup from which it is being restored.',
   },
+  'route-uses-endpoints': {
+    is: 'annotation', on: ['Service'], setBy: 'shoal', restore: 'keep', needs: null,
+    help: "Why Traefik picks its pods itself for an [HTTPRoute](../guides/gateway-api.md#backends).",
+  },
   'run-of': {
     is: 'label', on: ['Pod', 'Job'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The service that `shoal compose run` or a schedule started it for.',
@@ -508,7 +534,8 @@ export const keyTable = {
     help: 'In the output of `shoal deploy --print --nodes`: the Job fills new volumes with the files of an image.',
   },
   'shares-domains': {
-    is: 'annotation', on: ['Ingress'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
+    is: 'annotation', on: ['Ingress', 'HTTPRoute', 'GRPCRoute', 'TLSRoute', 'Gateway'], setBy: 'administrator',
+    value: boolean, restore: 'keep', needs: null,
     help: "It may serve [other namespaces' domains](../guides/ingress.md).",
   },
   'short-of-room': {
@@ -551,6 +578,10 @@ export const keyTable = {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'Likewise those that must be available or complete first.',
   },
+  'skip-overlaps': {
+    is: 'annotation', on: ['CronJob'], setBy: 'user', value: boolean, restore: 'keep', needs: 'compose-jobs',
+    help: 'With `concurrencyPolicy: Forbid`, a run that is due during another is left out, and does not start after it.',
+  },
   'stopped-replicas': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
     help: 'The replicas that it had before it was stopped or finished.',
@@ -562,6 +593,10 @@ export const keyTable = {
   'surge-until': {
     is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
     help: 'Until then its ReplicaSet runs one more pod, because a drain or the planner is about to evict this one.',
+  },
+  'swarm-task': {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'keep', needs: 'swarm-names',
+    help: "Its node fills in [Swarm's templates](deploying.md#swarms-templates-and-names) in its variables and its host name.",
   },
   'suspended': {
     is: 'annotation', on: ['workload'], setBy: 'shoal', restore: 'keep', needs: null,
@@ -596,8 +631,12 @@ export const keyTable = {
     help: 'Likewise: the aliases that it shares with another service.',
   },
   'tls-acme': {
-    is: 'annotation', on: ['Ingress'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    is: 'annotation', on: ['Ingress', 'HTTPRoute'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: '[Get a certificate](../guides/ingress.md).',
+  },
+  'tls-secret': {
+    is: 'annotation', on: ['HTTPRoute'], setBy: 'user', value: secretName, restore: 'keep', needs: 'gateway-api',
+    help: 'The Secret with the [certificate](../guides/gateway-api.md#certificates) for its hosts.',
   },
   'unconfined': {
     is: 'annotation', on: ['RoleBinding', 'ClusterRoleBinding'], setBy: 'administrator', value: boolean, restore: 'keep', needs: null,
@@ -614,6 +653,14 @@ export const keyTable = {
   'unready-fallback': {
     is: 'annotation', on: ['Service'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
     help: 'While no endpoint serves, connections go to those that are not ready yet.',
+  },
+  unrouted: {
+    is: 'annotation', on: ['Pod'], setBy: 'shoal', restore: 'drop', needs: null,
+    help: "No node's rules lead to it any more, so its [drain](ingress.md#drains) ends with its last connection.",
+  },
+  'unused-gpus': {
+    is: 'label', on: ['Node'], setBy: 'user', value: boolean, restore: 'keep', needs: null,
+    help: 'Its GPUs are left unused on purpose, and [raise no problem](../guides/gpus.md#problems).',
   },
   'use': {
     is: 'annotation', on: ['PersistentVolume'], setBy: 'node', restore: 'keep', needs: null,

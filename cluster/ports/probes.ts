@@ -20,8 +20,8 @@ export type ProbeAction =
   | { readonly type: 'exec'; readonly command: readonly string[] }
   | { readonly type: 'tcp'; readonly host: string; readonly port: number }
   | { readonly type: 'grpc'; readonly host: string; readonly port: number; readonly service: string }
-  /** Fails only if the pod is known to listen on no TCP or UDP port. */
-  | { readonly type: 'listens'; readonly host: string; readonly port?: undefined }
+  /** Fails only if the pod is known to listen on no TCP or UDP port or, with `isInUse`, to have no client at any. */
+  | { readonly type: 'listens'; readonly host: string; readonly port?: undefined; readonly isInUse?: true }
   | HttpAction;
 
 export interface HttpAction {

@@ -28,6 +28,8 @@ export interface Route extends RouteAccess {
   /** Empty for a headless Service. */
   readonly clusterIP: string;
   readonly port: number;
+  /** Set if it stands for a range. Each port of that keeps its number, whatever the backends say. */
+  readonly lastPort?: number;
   /** 0: none. */
   readonly nodePort: number;
   /** Sorted; empty: connections are refused. */
@@ -45,6 +47,8 @@ export interface Route extends RouteAccess {
    * new TCP connections wait, whatever `backends` says.
    */
   readonly handover?: string;
+  /** Traefik keeps its connections to the cluster IP, and must give them up when the backends change. */
+  readonly isKept?: true;
   readonly healthCheck?: { readonly port: number; readonly localEndpoints: number };
 }
 

@@ -32,6 +32,8 @@ export type VolumeCall =
   | { readonly call: 'measure-deleted'; readonly handle: string; readonly marks?: boolean }
   /** The same without the `amounts`, which take long to measure. Like a `set-up`, it removes the mark durably. */
   | { readonly call: 'find-deleted'; readonly handle: string }
+  /** Updates the time of a `files` volume's folder, if it exists, which wakes a program that watches it. */
+  | { readonly call: 'touch'; readonly pod: string; readonly name: string }
   /** Unmounts the pod's subPaths, which keep their volumes in use. */
   | { readonly call: 'release-sub-paths'; readonly pod: string }
   /** Removes all that belongs to the pod. Never touches the data of a `host`, `nfs` or `local` volume. */

@@ -21,10 +21,36 @@ export interface Overview {
   readonly cluster: ClusterView | null;
   /** The projects whose pods the user may list. */
   readonly projects: readonly ProjectView[];
+  /**
+   * The problems of the namespaces that were asked for. Unlike the cluster's list, it isn't shortened, because pages
+   * judge each application by it. Absent before release 0.12.0.
+   */
+  readonly problems?: readonly ProblemView[];
   readonly revision: number;
   /** Null if the client already has this revision. */
   readonly workloads: Workloads | null;
 }
+
+export interface ProblemView {
+  readonly reason: string;
+  readonly subject: string;
+  readonly message: string;
+  /** Empty for a problem of the whole cluster. */
+  readonly namespace: string;
+  readonly causedBy?: string | undefined;
+  readonly culprit?: Culprit | undefined;
+}
+
+/** The pod that has a workload's problem, and the container if it is only one. */
+export interface Culprit {
+  readonly pod: string;
+  readonly container?: string | undefined;
+  /** The workload's other pods with the same problem, up to `dashboardLimits.otherCulpritsMax`. */
+  readonly otherPods?: readonly string[] | undefined;
+}
+
+export const podsToBlame = ({ culprit }: Pick<ProblemView, 'culprit'>): string[] =>
+  culprit === undefined ? [] : [culprit.pod, ...(culprit.otherPods ?? [])];
 
 export interface ClusterView {
   readonly term: number;
@@ -95,6 +121,8 @@ export interface ReleaseView extends Pick<ReleaseSummary, 'number' | 'images' | 
   /** Why it failed, or ''. */
   readonly failure: string;
   readonly atMs: number | null;
+  /** When it last became the current release, by a deployment or a rollback. */
+  readonly currentAtMs?: number | null;
   readonly isRollbackTarget: boolean;
   /** The names of the restore points that were taken when it was left. They may have expired since. */
   readonly points: readonly string[];
@@ -151,6 +179,7 @@ export interface NodeView {
   readonly capacity?: { readonly cpuMilli: number; readonly memoryBytes: number };
   /** The same for nodes that share a computer, as those of `shoal dev` do. */
   readonly bootId?: string;
+  readonly hasGpus?: boolean;
   /** What is wrong with its paths to other nodes, such as "can't reach the pods of a, b". */
   readonly brokenPaths?: readonly string[];
 }
@@ -166,6 +195,8 @@ export interface Use {
 export interface NodeUse extends Use {
   readonly name: string;
   readonly diskCapacityBytes: number | null;
+  /** That of the whole computer, like `memoryBytes`. The node may offer only a part of it to pods. */
+  readonly memoryCapacityBytes?: number | null;
 }
 export interface PodUse extends Use {
   readonly namespace: string;
@@ -232,6 +263,8 @@ export interface ApplicationView {
   readonly desired: number | null;
   /** With fewer ready pods than this the workload is down. Absent if one is enough. */
   readonly needed?: number;
+  /** Set for a CronJob that isn't suspended. */
+  readonly isScheduled?: true;
   /** How a Job ended. */
   readonly outcome?: 'Completed' | 'Failed' | null;
   /** Why it can't create pods, or has failed; otherwise empty. */
@@ -253,6 +286,8 @@ export interface PodView {
   /** As kubectl prints it. */
   readonly status: string;
   readonly health: 'ready' | 'waiting' | 'failing' | 'ended';
+  /** It has failed for good, as an evicted pod has. */
+  readonly hasFailed?: true;
   /** Why it is waiting or failing; otherwise empty. */
   readonly cause?: string;
   /** Whether it would soon be replaced if its node failed. */
@@ -282,6 +317,9 @@ export interface ServiceView extends Listed {
 }
 
 export interface IngressView extends Listed {
+  /** Absent for an Ingress. */
+  readonly kind?: 'HTTPRoute';
+  /** For an HTTPRoute, its Gateways. */
   readonly className: string;
   readonly addresses: readonly string[];
   readonly routes: readonly RouteView[];

@@ -35,6 +35,8 @@ export interface Dependency {
   readonly isChosen: boolean;
   /** The claim belongs to one replica of an application that has enough other replicas to serve without this node. */
   readonly hasReplicas?: true;
+  /** The data is in a container's own files, so a reboot or a drain destroys it too. */
+  readonly isLostOnStop?: true;
   /** For a pod whose measured memory fits on no other node: the shortfall on the node that comes closest. */
   readonly missingBytes?: number;
 }

@@ -1,6 +1,7 @@
 // The image store's HTTP API. RBAC and the audit log see its paths as resources of the group images.shoal.dev.
 //
 //     GET    images                               list        an ImageList; with ?all, also the namespaces' own images
+//     POST   images/REPO?held                     create      {digests} → HeldLayers
 //     POST   images/REPO?missing                  create      {blobs} → MissingBlobs
 //     POST   images/REPO?blob=DIGEST&size=N       create      the blob, compressed with zstd → {node}
 //     POST   images/REPO                          create      NewImage → ImageSummary
@@ -37,6 +38,11 @@ export type ImageTransfer =
   | { readonly type: 'missing'; readonly blobs: readonly ImageBlob[]; readonly sender?: string | undefined }
   | { readonly type: 'upload' | 'download' | 'receipt'; readonly blob: ImageBlob; readonly sender?: string | undefined }
   | { readonly type: 'offer' | 'export'; readonly name: string; readonly credentials: readonly string[] };
+
+/** Those of the layers asked about that a push needn't send, and so needn't export. */
+export interface HeldLayers {
+  readonly layers: readonly ImageBlob[];
+}
 
 export interface MissingBlobs {
   /** The node that answered. It has those of the other blobs that no stored image has. */

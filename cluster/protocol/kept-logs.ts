@@ -23,6 +23,9 @@ export interface Run {
   readonly startedAtMs: number;
   /** Set once it has ended and its log is complete. */
   readonly endedAtMs?: number;
+  /** The size of a complete log, so that a reader of the last lines knows which runs have them. Since 0.12.0. */
+  readonly lines?: number;
+  readonly bytes?: number;
 }
 
 /** Takes the place of a container's name, and then of its id, on the way to the node: `kept/NAMESPACE_UID/[RUN]`. */

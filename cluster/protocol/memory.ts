@@ -1,10 +1,11 @@
 // The routes that serve memory estimates to users who may list the pods concerned.
 //
 //     GET /shoal/v1/memory                      → MemoryEstimates
-//     GET /shoal/v1/memory/NAMESPACE            → {items: WorkloadUse[]}
+//     GET /shoal/v1/memory/NAMESPACE            → NamespaceUse
 //     GET /shoal/v1/memory/NAMESPACE/shortages  → {items: Dependency[]}: what would lack memory after a node's failure
 
 import type { NodeEstimate, WorkloadEstimate } from '../objects/records/memory/memory-estimates.ts';
+import type { GpuList } from './gpu-use.ts';
 
 export const memoryPath = '/shoal/v1/memory';
 
@@ -30,6 +31,14 @@ export interface WorkloadUse extends MemorySummary {
   readonly name: string;
   /** The total CPU usage of the workload's pods. */
   readonly cpuMilli: number | null;
+  /** The GPU memory that its pods hold together, or null if that is unknown. Absent if they use no GPU. */
+  readonly gpuBytes?: number | null;
+}
+
+export interface NamespaceUse {
+  readonly items: readonly WorkloadUse[];
+  /** The cards of the nodes on which the namespace's pods use GPUs. Absent if they use none. */
+  readonly gpus?: GpuList;
 }
 
 export interface MemoryRoute {

@@ -10,6 +10,8 @@ export interface PointList {
   readonly points: readonly PointSummary[];
   /** Why no restore point can be taken, and what to do about it. */
   readonly obstacle: string | null;
+  /** The namespace's claims that a point taken now would lack. */
+  readonly wouldLack?: RestorePoint['lacking'];
   /** There is no repository, so a new point stays on the nodes, and replaces the one before. */
   readonly staysOnNodes?: boolean;
   /** It is a preview, which is deployed without a point. */

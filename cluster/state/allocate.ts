@@ -12,6 +12,7 @@ import type { Service, ServicePort } from '../objects/types.ts';
 import { invalid } from './refusals.ts';
 import { Tree } from './tree.ts';
 import type { Refusal } from './types.ts';
+import { nodePortRange } from '../objects/values/port-ranges.ts';
 
 export interface Allocations {
   /** The service range: its first address as a number, and how many addresses it has. */
@@ -22,7 +23,7 @@ export interface Allocations {
   readonly ports: Tree<ObjectKey>;
 }
 
-export const nodePortMin = 30_000, nodePortMax = 32_767;
+export const { port: nodePortMin, lastPort: nodePortMax } = nodePortRange;
 /** `default/kubernetes` has the first address, as in Kubernetes; nobody else gets it unasked. */
 const kubernetesService = 'core/services/default/kubernetes';
 

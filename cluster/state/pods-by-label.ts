@@ -3,7 +3,7 @@
 // Only labels that selectors ask for are indexed, so the index is not part of the state. It catches up on each use,
 // at a cost that follows the number of pods that changed.
 
-import { splitKey } from '../ids.ts';
+import { objectKey, splitKey } from '../ids.ts';
 import type { ObjectKey } from '../ids.ts';
 import { podNetworkLimits } from '../limits/pod-network.ts';
 import { keyOf, resources } from '../objects/objects.ts';
@@ -23,25 +23,35 @@ interface Index {
 
 const indexes = new WeakMap<State, Index>();
 
-/** Sorted by name. */
+/** Not a label: its index has the pods by the names of their labels, for selectors that no other index serves. */
+const labelNames = ' ';
+
+/** In place of a namespace's name, this searches them all. */
+export const anyNamespace = '*';
+
+/** Those of one namespace are sorted by name. */
 export function podsMatching(
   state: State,
   namespace: string,
   selector: LabelSelector | undefined | null,
 ): readonly Pod[] {
   if (selector === undefined || selector === null) return [];
+  const expressions = selector.matchExpressions ?? [];
   const required = [
     ...Object.entries(selector.matchLabels ?? {}).map(([key, value]) => ({ key, values: [value] })),
-    ...(selector.matchExpressions?.filter(({ operator }) => operator === 'In') ?? []),
+    ...expressions.filter(({ operator }) => operator === 'In'),
   ];
+  const narrowed = required.flatMap(({ key, values }) => {
+    const byValue = indexOf(state, namespace, key);
+    return byValue === null ? [] : [[...new Set(values)].flatMap((value) => byValue.get(value) ?? [])];
+  });
+  if (narrowed.length === 0) {
+    for (const { key } of [...required, ...expressions.filter(({ operator }) => operator === 'Exists')])
+      narrowed.push([indexOf(state, namespace, labelNames)?.get(key) ?? Tree.empty]);
+  }
   const sizeOf = (groups: readonly Tree<Pod>[]): number => groups.reduce((sum, { size }) => sum + size, 0);
-  const [smallest] = required
-    .flatMap(({ key, values }) => {
-      const byValue = indexOf(state, namespace, key);
-      return byValue === null ? [] : [[...new Set(values)].flatMap((value) => byValue.get(value) ?? [])];
-    })
-    .sort((a, b) => sizeOf(a) - sizeOf(b));
-  const candidates = smallest?.flatMap((group) => group.values()) ?? list<Pod>(state, resources.pods, namespace);
+  const [smallest] = narrowed.sort((a, b) => sizeOf(a) - sizeOf(b));
+  const candidates = smallest?.flatMap((group) => group.values()) ?? podsIn(state, namespace);
   const found = candidates.filter(({ metadata }) => matchesSelector(selector, metadata.labels));
   return (smallest?.length ?? 0) > 1 ? found.sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1)) : found;
 }
@@ -52,21 +62,29 @@ export function refreshPodLabels(state: State): void {
   if (index === undefined) return;
   const pods = podTree(state);
   for (const [key, before, after] of pods.changesFrom(index.pods)) {
-    const { namespace } = splitKey(key as ObjectKey),
-      labels = index.namespaces.get(namespace);
-    if (labels === undefined) continue;
-    for (const [label, byValue] of labels) {
-      move(byValue, key, label, before, after);
-      if (byValue.size === 0) labels.delete(label);
+    const { namespace } = splitKey(key as ObjectKey);
+    for (const scope of [namespace, anyNamespace]) {
+      for (const [label, byValue] of index.namespaces.get(scope) ?? []) move(byValue, key, label, before, after);
     }
-    if (labels.size === 0) index.namespaces.delete(namespace);
+    if (after === undefined && !hasPods(pods, namespace)) index.namespaces.delete(namespace);
   }
   index.pods = pods;
 }
 
 const podTree = (state: State): Tree<Pod> => state.objects.tree(resources.pods) as Tree<Pod>;
 
-/** Null if the namespace has too many indexed labels. */
+const podsIn = (state: State, namespace: string): readonly Pod[] =>
+  list<Pod>(state, resources.pods, namespace === anyNamespace ? undefined : namespace);
+
+function hasPods(pods: Tree<Pod>, namespace: string): boolean {
+  const [first] = pods.around(objectKey(resources.pods, namespace, ''));
+  return first?.metadata.namespace === namespace;
+}
+
+/**
+ * Null if the namespace has too many indexed labels. A label that no pod has is indexed too, or each search for it would
+ * scan the namespace, but it gives way to others.
+ */
 function indexOf(state: State, namespace: string, label: string): ByValue | null {
   refreshPodLabels(state);
   const index: Index = indexes.get(state) ?? { pods: podTree(state), namespaces: new Map() };
@@ -74,27 +92,32 @@ function indexOf(state: State, namespace: string, label: string): ByValue | null
   const labels = index.namespaces.get(namespace) ?? new Map<string, ByValue>(),
     known = labels.get(label);
   if (known !== undefined) return known;
-  if (labels.size >= podNetworkLimits.indexedLabelsMax) return null;
+  if (label !== labelNames && labels.size >= podNetworkLimits.indexedLabelsMax) {
+    const unused = labels.keys().find((other) => labels.get(other)?.size === 0);
+    if (unused === undefined) return null;
+    labels.delete(unused);
+  }
+  const pods = podsIn(state, namespace);
   const byValue: ByValue = new Map();
-  for (const pod of list<Pod>(state, resources.pods, namespace))
-    move(byValue, keyOf(resources.pods, pod), label, undefined, pod);
-  if (byValue.size > 0) index.namespaces.set(namespace, labels.set(label, byValue));
+  for (const pod of pods) move(byValue, keyOf(resources.pods, pod), label, undefined, pod);
+  if (pods.length > 0) index.namespaces.set(namespace, labels.set(label, byValue));
   return byValue;
 }
 
 function move(byValue: ByValue, key: string, label: string, before: Pod | undefined, after: Pod | undefined): void {
-  const from = valueOf(before, label),
-    to = valueOf(after, label);
-  if (from !== undefined && from !== to) {
-    const rest = byValue.get(from)?.without(key);
-    if (rest === undefined || rest.size === 0) byValue.delete(from);
-    else byValue.set(from, rest);
+  const joined = valuesOf(after, label);
+  for (const value of valuesOf(before, label)) {
+    if (joined.includes(value)) continue;
+    const rest = byValue.get(value)?.without(key);
+    if (rest === undefined || rest.size === 0) byValue.delete(value);
+    else byValue.set(value, rest);
   }
-  if (after !== undefined && to !== undefined)
-    byValue.set(to, (byValue.get(to) ?? (Tree.empty as Tree<Pod>)).with(key, after));
+  for (const value of joined)
+    byValue.set(value, (byValue.get(value) ?? (Tree.empty as Tree<Pod>)).with(key, after as Pod));
 }
 
-function valueOf(pod: Pod | undefined, label: string): string | undefined {
-  const labels = pod?.metadata.labels;
-  return labels !== undefined && Object.hasOwn(labels, label) ? labels[label] : undefined;
+function valuesOf(pod: Pod | undefined, label: string): readonly string[] {
+  const labels = pod?.metadata.labels ?? {};
+  if (label === labelNames) return Object.keys(labels);
+  return Object.hasOwn(labels, label) ? [labels[label] as string] : [];
 }

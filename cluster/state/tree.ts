@@ -97,13 +97,11 @@ export class Tree<V> {
     return found;
   }
 
-  /** The keys whose values differ from those of `earlier`, in no order. It skips the nodes that the two share. */
+  /** The keys whose values differ from those of `earlier`, in order. It skips the nodes that the two share. */
   changesFrom(earlier: Tree<V>): readonly (readonly [key: string, before: V | undefined, after: V | undefined])[] {
     if (earlier.#root === this.#root) return none;
-    const [before, after] = unshared([earlier.#root], [this.#root]).map((leaves) =>
-      new Map(leaves.flatMap(({ keys, values }) => keys.map((key, at) => [key, values[at] as V] as const))));
-    return [...new Set([...before?.keys() ?? [], ...after?.keys() ?? []])]
-      .map((key) => [key, before?.get(key), after?.get(key)] as const).filter(([, old, now]) => old !== now);
+    const [before = [], after = []] = unshared([earlier.#root], [this.#root]);
+    return differences(merged(before), merged(after));
   }
 
   keys(): readonly string[] {
@@ -136,6 +134,29 @@ function unshared<V>(a: readonly Node<V>[], b: readonly Node<V>[]): readonly (re
   if (highest <= 1) return rows;
   const [left = [], right = []] = rows.map((row, at) => (heights[at] === highest ? row.flatMap(({ nodes }) => nodes) : row));
   return unshared(left, right);
+}
+
+function merged<V>(leaves: readonly Node<V>[]): Node<V> {
+  const keys: string[] = [], values: V[] = [];
+  for (const each of leaves) {
+    keys.push(...each.keys);
+    values.push(...each.values);
+  }
+  return leaf(keys, values);
+}
+
+function differences<V>(before: Node<V>, after: Node<V>): [key: string, before: V | undefined, after: V | undefined][] {
+  const found: [string, V | undefined, V | undefined][] = [];
+  for (let left = 0, right = 0; left < before.size || right < after.size;) {
+    const oldKey = before.keys[left], newKey = after.keys[right];
+    if (oldKey === newKey) {
+      const old = before.values[left++], now = after.values[right++];
+      if (old !== now) found.push([oldKey as string, old, now]);
+    } else if (oldKey !== undefined && (newKey === undefined || oldKey < newKey)) {
+      found.push([oldKey, before.values[left++], undefined]);
+    } else found.push([newKey as string, undefined, after.values[right++]]);
+  }
+  return found;
 }
 
 const heightOf = (node: Node<unknown> | undefined): number => (node === undefined ? 0 : 1 + heightOf(node.nodes[0]));

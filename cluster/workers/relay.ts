@@ -13,6 +13,7 @@ const toWorker = [
   'usage-ask',
   'page-ask',
   'actors-ask',
+  'routes-ask',
 ] as const satisfies readonly PeerMessage['kind'][];
 
 const fromWorker = [
@@ -24,11 +25,12 @@ const fromWorker = [
   'usage-reply',
   'page-reply',
   'actors-reply',
+  'routes-reply',
 ] as const satisfies readonly PeerMessage['kind'][];
 
 export type StreamMessage = Extract<
   PeerMessage,
-  { kind: `${'logs' | 'flow' | 'usage' | 'page' | 'actors'}-${string}` }
+  { kind: `${'logs' | 'flow' | 'usage' | 'page' | 'actors' | 'routes'}-${string}` }
 >;
 
 export type RelayedToWorker = Extract<PeerMessage, { kind: (typeof toWorker)[number] }>;

@@ -13,7 +13,7 @@ import type { AddressLoss } from '../protocol/workers.ts';
 import { assumedLevel } from '../release.ts';
 import { lowerBound } from '../state/order.ts';
 import { addressRecords } from '../state/network/pod-addresses.ts';
-import { get, list } from '../state/query.ts';
+import { get } from '../state/query.ts';
 import { contentsOf } from '../state/state.ts';
 import type { State } from '../state/state.ts';
 import { lossesBetween, mergeLosses } from './address-losses.ts';
@@ -23,7 +23,7 @@ import { rethrow } from './failed.ts';
 import type { Failed } from './failed.ts';
 import type { Line } from './lines.ts';
 import { patchBetween } from './patches.ts';
-import { sharedLines, sharedViewOf } from './shared-set.ts';
+import { podsSelectedAnew, sharedLines, sharedViewOf } from './shared-set.ts';
 import { encode } from './stretches.ts';
 import type { DeflateBudget, Encoding } from './stretches.ts';
 import type { Patch } from './patches.ts';
@@ -108,7 +108,7 @@ export function createSharedFeed(
     if (selectsAnew && (hadPolicies || contents.objects.count(networkPolicies) > 0 || [...keys].some(isPolicy))) {
       // Another member may have shown a worker a selection of pods that lasted for only a part of these changes.
       resumableFrom = contents.revision;
-      for (const pod of list(contents, resources.pods)) {
+      for (const pod of podsSelectedAnew(former, contents, failed)) {
         const key = keyOf(resources.pods, pod);
         if ((before(key, pod) === null) !== (view(key, pod) === null)) keys.add(key);
       }

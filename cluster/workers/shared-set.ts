@@ -1,6 +1,7 @@
 // What every worker gets alike: what routes, Services, DNS and NetworkPolicies need to know about the whole cluster.
 // Objects come in slim forms without a resourceVersion, so that most changes to them reach no worker.
 
+import { sameContent } from '../canonical.ts';
 import { splitKey } from '../ids.ts';
 import type { ObjectKey, ResourceName } from '../ids.ts';
 import { memoize } from '../memoize.ts';
@@ -200,20 +201,46 @@ const indexedSelectors = memoize((selectors: readonly PeerSelector[]) => {
   };
 });
 
-function policyPeersOf(state: State, failed: Failed): (pod: Pod) => boolean {
-  const selectors = readableSelectors(list<NetworkPolicy>(state, networkPolicies), failed),
-    { objects } = state;
-  const byNamespace = new Map<string, readonly PeerSelector[]>();
+/** Returns a function that gives the selectors of peers that apply to a namespace's pods. */
+function selectorsByNamespace(state: State, failed: Failed): (namespace: string) => readonly PeerSelector[] {
+  const selectors = readableSelectors(list<NetworkPolicy>(state, networkPolicies), failed);
+  const { objects } = state;
+  const known = new Map<string, readonly PeerSelector[]>();
   function selectorsIn(name: string): readonly PeerSelector[] {
     const labels = objects.get(keyOf(resources.namespaces, { metadata: { name } }))?.metadata.labels;
     const { local, wide } = indexedSelectors(selectors);
     return [...(local.get(name) ?? []), ...wide.filter(({ peer }) => matchesSelector(peer.namespaceSelector, labels))];
   }
-  return (pod) => {
-    if (selectors.length === 0 || !pod.status?.podIP || pod.spec.hostNetwork === true || isEnded(pod)) return false;
-    const { namespace = '', labels } = pod.metadata,
-      found = byNamespace.get(namespace) ?? selectorsIn(namespace);
-    byNamespace.set(namespace, found);
-    return found.some(({ peer }) => matchesSelector(peer.podSelector ?? {}, labels));
+  return (namespace) => {
+    if (selectors.length === 0) return selectors;
+    const found = known.get(namespace) ?? selectorsIn(namespace);
+    known.set(namespace, found);
+    return found;
   };
+}
+
+function policyPeersOf(state: State, failed: Failed): (pod: Pod) => boolean {
+  const selectorsIn = selectorsByNamespace(state, failed);
+  return (pod) => {
+    if (!pod.status?.podIP || pod.spec.hostNetwork === true || isEnded(pod)) return false;
+    const { namespace = '', labels } = pod.metadata;
+    return selectorsIn(namespace).some(({ peer }) => matchesSelector(peer.podSelector ?? {}, labels));
+  };
+}
+
+/** The pods that may be a policy's peers in only one of two states, although they haven't changed. */
+export function podsSelectedAnew(before: State, after: State, failed: Failed = rethrow): readonly Pod[] {
+  const finders = [before, after].map((state) => selectorsByNamespace(state, failed));
+  function isSelectedAlike(namespace: string): boolean {
+    try {
+      const [old, now] = finders.map((selectorsIn) => selectorsIn(namespace).map(({ peer }) => peer.podSelector));
+      return sameContent(old, now);
+    } catch {
+      // The view meets the same error, and reports it for each pod.
+      return false;
+    }
+  }
+  return list(after, resources.namespaces)
+    .filter(({ metadata }) => !isSelectedAlike(metadata.name))
+    .flatMap(({ metadata }) => list<Pod>(after, resources.pods, metadata.name));
 }

@@ -26,7 +26,7 @@ jobs:
       - name: Install Shoal
         run: |
           case $SHOAL_PACKAGE in
-            *://*.tgz) npm install --global --ignore-scripts "$SHOAL_PACKAGE" ;;
+            *://*.tgz) npm install --global --ignore-scripts --allow-remote=root "$SHOAL_PACKAGE" ;;
             *.tgz) npm install --global --ignore-scripts "$PWD/$SHOAL_PACKAGE" ;;
             *) echo "::error::Set the repository variable SHOAL_PACKAGE to the URL of a release's shoal-VERSION.tgz."; exit 1 ;;
           esac

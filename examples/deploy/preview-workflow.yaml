@@ -34,7 +34,7 @@ jobs:
           node-version: 26
           package-manager-cache: false
       - name: Install Shoal
-        run: npm install --global --ignore-scripts "${SHOAL_PACKAGE:?Set the repository variable SHOAL_PACKAGE}"
+        run: npm install --global --ignore-scripts --allow-remote=root "${SHOAL_PACKAGE:?Set the repository variable SHOAL_PACKAGE}"
       - name: Open, update or close the preview
         env:
           GRANT: ${{ secrets.SHOAL_PREVIEWS_KUBECONFIG }}

@@ -37,7 +37,7 @@ jobs:
           node-version: 26
           package-manager-cache: false
       - name: Install Shoal
-        run: npm install --global --ignore-scripts "${SHOAL_PACKAGE:?Set the repository variable SHOAL_PACKAGE}"
+        run: npm install --global --ignore-scripts --allow-remote=root "${SHOAL_PACKAGE:?Set the repository variable SHOAL_PACKAGE}"
       - name: Deploy
         env:
           GRANT: ${{ secrets.SHOAL_KUBECONFIG }}

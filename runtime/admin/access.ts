@@ -18,7 +18,7 @@ import {
 } from '../../cluster/objects/records/grants.ts';
 import type { KubeObject, Node, Role, RoleBinding } from '../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../sdk/client.ts';
-import { confine } from './confine.ts';
+import { allowGpus, confine } from './confine.ts';
 import { textAt } from '../../cluster/objects/fields.ts';
 import { internalAddress } from '../../cluster/objects/network/node-network.ts';
 import { ApiError } from '../../sdk/client.ts';
@@ -44,6 +44,8 @@ export interface GrantRequest {
   readonly role?: string | undefined;
   readonly namespaces?: Grant['namespaces'] | undefined;
   readonly confine?: boolean | undefined;
+  /** Whether its namespaces, or its new previews, may use GPUs. */
+  readonly gpus?: boolean | undefined;
   /** For a grant of previews, which has no role. */
   readonly previews?: Partial<PreviewTerms> | undefined;
   /** Those of the kubeconfig that is being made. */
@@ -97,7 +99,9 @@ export async function grantAccess(
   const previews = completedTerms(request, previewTermsOf(existing), held.length > 0 || !asksNothing);
   const grant = previews === null ? completed(request, existing, held) : { name, role: 'edit', namespaces: [] };
   const keepsRights = previews !== null || (asksNothing && held.length > 0);
-  const notes = keepsRights ? [] : await setRights(client, grant, held, request.confine);
+  const notes = keepsRights ? [] : await setRights(client, grant, held, request);
+  if (request.gpus !== undefined && previews === null)
+    notes.push(await allowGpus(client, grant.namespaces, request.gpus));
   if (previews !== null) await allowPreviews(client, name);
   const hadEnded = (await endedGrants(client)).includes(name);
   await client.apply(namespaceNamed(home));
@@ -122,14 +126,14 @@ export async function grantAccess(
 
 /** Null for a grant of a role. One kubeconfig never has both, because a branch's workflow must not reach production. */
 function completedTerms(
-  { name, previews }: GrantRequest,
+  { name, previews, gpus }: GrantRequest,
   old: PreviewTerms | null,
   hasRole: boolean,
 ): PreviewTerms | null {
   if (previews === undefined && old === null) return null;
   if (hasRole)
     throw new Error(`a grant is either for previews or for a role, and ${name} would have both; use two names`);
-  const terms = { pattern: '', ...defaultPreviewTerms, ...old, ...previews };
+  const terms = { pattern: '', ...defaultPreviewTerms, ...old, ...previews, ...(gpus !== undefined && { gpus }) };
   const error = terms.pattern === '' ? "name the previews, as in --previews 'shop-pr-*'" : termsError(terms);
   if (error !== null) throw new Error(error);
   return terms;
@@ -147,11 +151,12 @@ const signerOf = (token: string): string =>
 /** A node counts by its own address, whatever name or outer address leads to it. */
 async function addressesOf(client: Client, servers: readonly Server[]): Promise<string[]> {
   const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });
-  const addresses = [...Map.groupBy(servers, ({ host }) => host)].map(([host, same]) => {
+  const addresses = [...Map.groupBy(servers, ({ host }) => host)].flatMap(([host, same]) => {
     const labels = same.map(({ label }) => label);
     if (labels.includes('virtual-ip')) return host;
-    const node = nodes.find((each) => internalAddress(each) === host || labels.includes(each.metadata.name));
-    if (node !== undefined) return internalAddress(node) ?? otherAddress;
+    // One host may lead to several nodes by their ports, as in `shoal dev` or behind a NAT.
+    const reached = nodes.filter((each) => internalAddress(each) === host || labels.includes(each.metadata.name));
+    if (reached.length > 0) return reached.map((node) => internalAddress(node) ?? otherAddress);
     // Beside other servers, this is a member that has left.
     return same.length === servers.length ? otherAddress : host;
   });
@@ -191,7 +196,7 @@ async function setRights(
   client: Client,
   { name, role: roleName, namespaces }: Grant,
   held: readonly RoleBinding[],
-  confining: boolean | undefined,
+  { confine: confining, gpus = false }: GrantRequest,
 ): Promise<string[]> {
   const role = await client.get<Role>(clusterRole(roleName));
   if (role === null)
@@ -217,7 +222,7 @@ async function setRights(
         : `${each} is not confined, so whoever runs pods there can take over the nodes.`,
     );
   }
-  if (toConfine.length > 0) notes.push(...(await confine(client, role, toConfine, await listBindings(client))));
+  if (toConfine.length > 0) notes.push(...(await confine(client, role, toConfine, await listBindings(client), gpus)));
 
   await client.apply(observer);
   const keyOf = ({ metadata }: ObjectInput): string => `${metadata.namespace ?? ''}/${metadata.name}`;

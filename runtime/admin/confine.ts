@@ -2,8 +2,9 @@
 
 import { runsPods, waysOut } from '../../cluster/api/access/grant-reach.ts';
 import { breachesOf } from '../../cluster/api/admission/confinement.ts';
+import { allowsGpus, needsGpuGrant } from '../../cluster/api/admission/gpu-grants.ts';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
-import { confinedLabel, enforceLabel, isConfined } from '../../cluster/objects/records/grants.ts';
+import { confinedLabel, enforceLabel, gpusAllowedLabel, isConfined } from '../../cluster/objects/records/grants.ts';
 import { lacksEngine } from '../../cluster/objects/network/node-network.ts';
 import { controllerOf } from '../../cluster/objects/objects.ts';
 import { imagesOfSpec, podTemplateOf } from '../../cluster/objects/kinds/pod-images.ts';
@@ -25,14 +26,18 @@ export async function confine(
   role: Role,
   namespaces: readonly KubeObject[],
   bindings: readonly RoleBinding[],
+  withGpus = false,
 ): Promise<string[]> {
   for (const { metadata } of namespaces)
     refuse(`this grant would reach beyond ${metadata.name}`, waysOut(role, metadata.name, bindings));
   const open = runsPods(role) ? namespaces.filter((each) => !isConfined(each)) : [];
   if (open.length === 0) return [];
   const { items: nodes } = await client.list<Node>({ apiVersion: 'v1', kind: 'Node' });
-  for (const { metadata } of open)
-    refuse(`confining ${metadata.name} would stop workloads`, await workloadsAtRisk(client, metadata.name, nodes));
+  for (const namespace of open) {
+    const { name } = namespace.metadata;
+    const atRisk = await workloadsAtRisk(client, name, nodes, withGpus || allowsGpus(namespace));
+    refuse(`confining ${name} would stop workloads`, atRisk);
+  }
   for (const namespace of open) {
     const { name, labels } = namespace.metadata;
     const level = labels?.[enforceLabel] === 'restricted' ? 'restricted' : 'baseline';
@@ -45,6 +50,22 @@ export async function confine(
   ];
 }
 
+/** It applies to everyone who deploys to these namespaces. Returns what to tell the user. */
+export async function allowGpus(
+  client: Client,
+  namespaces: readonly string[] | null,
+  isAllowed: boolean,
+): Promise<string> {
+  if (namespaces === null) return "A grant for all namespaces isn't confined, so it may always use GPUs.";
+  const labels = { [gpusAllowedLabel]: isAllowed ? 'true' : null };
+  for (const name of namespaces)
+    await client.patch({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }, { metadata: { labels } });
+  const names = namespaces.join(', ');
+  return isAllowed
+    ? `Pods in ${names} may use GPUs, and so can exhaust the GPU memory of other projects.`
+    : `New pods in ${names} get no GPU, unless the namespace is not confined. Those that run keep theirs.`;
+}
+
 function refuse(what: string, reasons: readonly string[]): void {
   if (reasons.length === 0) return;
   throw new Error(
@@ -53,7 +74,12 @@ function refuse(what: string, reasons: readonly string[]): void {
   );
 }
 
-async function workloadsAtRisk(client: Client, namespace: string, nodes: readonly Node[]): Promise<string[]> {
+async function workloadsAtRisk(
+  client: Client,
+  namespace: string,
+  nodes: readonly Node[],
+  mayUseGpus: boolean,
+): Promise<string[]> {
   const { items: images } = await client.request<ImageList>('GET', `${imagesPath()}?all`);
   const isForeign = (digest: string): boolean =>
     images.some((image) => image.digest === digest && (image.namespace ?? namespace) !== namespace);
@@ -70,6 +96,7 @@ async function workloadsAtRisk(client: Client, namespace: string, nodes: readonl
         (candidates.length > 0 && candidates.every(lacksEngine)) ||
         imagesOfSpec(spec).some((image) => image.startsWith('shoal.dev/host'));
       const needs = [...breachesOf(workload, isForeign), ...(needsProcesses ? ['the process runtime'] : [])];
+      if (!mayUseGpus && needsGpuGrant(workload, () => nodes)) needs.push('a GPU (--gpus allows that)');
       if (needs.length === 0) return [];
       named.add(workload.metadata.uid);
       return named.has(controllerOf(workload)?.uid)

@@ -23,6 +23,8 @@ export function addAccessCommands(program: Command): readonly Command[] {
     .addOption(new Option('-A, --all-namespaces', 'apply the role everywhere').conflicts('namespace'))
     .option('--confine', "keep the namespaces' pods from the nodes' files and network (default for a new grant)")
     .option('--no-confine', 'leave the namespaces as they are, and accept that the grant may reach the whole cluster')
+    .option('--gpus', "let the confined namespaces' pods use GPUs, where they can exhaust the memory of others")
+    .option('--no-gpus', 'take that back for new pods')
     .option('--previews <pattern>', "instead of a role, allow previews with names such as 'shop-pr-*'")
     .option('--max-previews <n>', 'how many may be open at a time (default: 5)', number)
     .option(

@@ -24,6 +24,7 @@ import type { PreviewTerms } from '../../cluster/objects/records/previews.ts';
 export interface GrantFlags extends ClientFlags {
   readonly role?: string;
   readonly confine?: boolean;
+  readonly gpus?: boolean;
   readonly namespace?: readonly string[];
   readonly allNamespaces?: boolean;
   readonly previews?: string;
@@ -60,6 +61,7 @@ export async function grant(name: string, flags: GrantFlags): Promise<void> {
   const request = {
     name,
     confine,
+    gpus: flags.gpus,
     role: flags.role,
     previews: previewTermsIn(flags),
     namespaces: flags.allNamespaces === true ? null : flags.namespace,

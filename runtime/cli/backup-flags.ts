@@ -126,6 +126,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
         (text) => text.split(','),
       )
       .option('-y, --yes', 'with --namespace: do not ask for confirmation')
+      .option('--confirm <namespace>', 'with --namespace: agree that its sites lose the guards that the backup lacks')
       .option('--kubeconfig <file>', 'with --namespace: the kubeconfig to use')
       .option('--context <name>', 'with --namespace: the kubeconfig context of the peer to contact')
       .option('--no-start', 'only prepare --dir, for `shoal start` or `shoal install`')
@@ -139,6 +140,7 @@ export function addBackupCommands(program: Command, clientFlags: AddFlags, peerF
     if (namespace === undefined) {
       if ((flags.as ?? flags.kubeconfig ?? flags.context) !== undefined)
         throw new WrongCall('--as, --kubeconfig and --context need --namespace');
+      if (flags.confirm !== undefined) throw new WrongCall('--confirm needs --namespace');
       if (flags.only !== undefined) throw new WrongCall('--only needs --namespace and --before');
       if (flags.cluster !== undefined)
         throw new WrongCall(

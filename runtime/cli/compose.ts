@@ -192,7 +192,7 @@ export function addCompose(program: Command, clientFlags: (command: Command) => 
     if (name !== 'start')
       each
         .option('-t, --timeout <seconds>', 'kill containers sooner than stop_grace_period', number)
-        .option('-y, --yes', 'go on even if a service of release 0.4.0 has data only in its container');
+        .option('-y, --yes', 'go on even if a service has data only in its container');
     each.action(async (names: string[], flags: DownFlags) =>
       (await import('./compose/lifecycle.ts'))[name as keyof typeof lifecycle](names, flags),
     );

@@ -11,6 +11,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { styleText } from 'node:util';
+import { allEnded, createLimiter } from '../client/at-once.ts';
 import { until, within } from '../client/waiting.ts';
 import { adminCertificate, readAuthority } from '../peer/authority.ts';
 import { writeKubeconfig } from '../api/http/kubeconfig.ts';
@@ -22,7 +23,7 @@ import type { Settings } from '../peer/settings.ts';
 import type { RuntimeChoice } from '../engines/choice.ts';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
 import type { Node } from '../../cluster/objects/types.ts';
-import { createNetworkIdentity } from '../replication/libp2p.ts';
+import { createNetworkIdentity } from '../replication/libp2p/identity.ts';
 import { portMax, WrongCall } from './terminal/arguments.ts';
 import { openClient } from '../client/requests.ts';
 import type { Answer, RawClient } from '../client/requests.ts';
@@ -50,7 +51,7 @@ export interface DevFlags {
   readonly pause?: readonly string[];
 }
 
-const peersDefault = 3, startTimeoutMs = 90_000, stopTimeoutMs = 30_000, lookEveryMs = 200;
+const peersDefault = 3, startTimeoutMs = 90_000, stopTimeoutMs = 30_000, lookEveryMs = 100;
 
 interface Session {
   readonly dir: string;
@@ -124,21 +125,23 @@ async function run(session: Session): Promise<void> {
     throw new Error(`no peer in ${dir} is a member of its cluster any more: remove ${dir} to start over`);
   }
   const containers = { docker: 'Docker', containerd: 'containerd', process: 'processes, no Docker engine is used' }[runtime];
-  for (const n of members.length === 0 ? [first] : members) {
+  // A starting peer keeps a core busy. With more at once, those that run would miss their heartbeats.
+  const inTurn = createLimiter(availableParallelism());
+  await allEnded((members.length === 0 ? [first] : members).map((n) => inTurn(async () => {
     progress.step(`starting peer-${n}${n === first ? ` (containers: ${containers})` : ''}`);
     await prepare(session, n, runtime, null);
     await launch(session, n).catch((error: unknown) => {
       // It was taken out while it was down, and has just heard of it.
       if (readSettings(homeOf(session, n))?.membership !== 'left') throw error;
     });
-  }
+  })));
   const door = await findDoor(session);
-  for (const n of all) {
-    const name = `peer-${n}`;
-    if (session.children.has(name) && door.status.members.some((member) => member.name === name)) continue;
-    progress.step(`starting ${name}`);
+  const isInside = (name: string): boolean =>
+    session.children.has(name) && door.status.members.some((member) => member.name === name);
+  await allEnded(all.filter((n) => !isInside(`peer-${n}`)).map((n) => inTurn(async () => {
+    progress.step(`starting peer-${n}`);
     await letIn(session, n, runtime, door);
-  }
+  })));
   await writeContexts(session);
   await nodesReady(session, door.client);
   const redundancy = await awaitRedundancy(door.client);

@@ -13,7 +13,7 @@ import { readYamlDocuments } from '../host/yaml-file.ts';
 /** How the example's page begins. */
 const greeting = 'Hello from ';
 
-const timeoutMs = 120_000, pollMs = 500;
+const timeoutMs = 120_000, pollMs = 100;
 /** Of the page's other addresses. */
 const shownMax = 2;
 

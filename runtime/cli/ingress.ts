@@ -69,7 +69,10 @@ export function addIngress(program: Command): readonly Command[] {
     )
     .option('--print', 'print the manifest instead of applying it')
     .action(enable);
-  ingress.command('update').description('update the ingress to this release, and keep your settings').action(update);
+  ingress
+    .command('update')
+    .description("update the ingress to this release and to the Gateway API's CRDs, and keep your settings")
+    .action(update);
   ingress
     .command('ipv6')
     .description('serve visitors over IPv6, and let pods connect to IPv6 addresses')
@@ -173,11 +176,13 @@ async function enable(givenArgs: readonly string[], flags: EnableFlags): Promise
   const openRequests = boundOf(flags, installed?.openRequests);
   if (hidesMiddleware(extraArgs))
     console.log('Warning: with your own --providers.file.directory, nothing bounds the open requests of a hung site.');
+  const { isDefault, gatewayNote } = await install(client, { image, extraArgs, acme, openRequests });
   console.log(
-    (await install(client, { image, extraArgs, acme, openRequests }))
+    isDefault
       ? `Installed Traefik with the default IngressClass, ${className}.`
       : `Installed Traefik. Another IngressClass is the default, so set ingressClassName: ${className}.`,
   );
+  if (gatewayNote !== null) console.log(gatewayNote);
   await listPublicPorts(client);
   if (acme) console.log(`Ingresses annotated with ${tlsAcmeAnnotation}=true get certificates from ${acme.directory}.`);
   else if (await asksForCertificates(client))
@@ -210,7 +215,7 @@ async function update(flags: WaitFlags): Promise<void> {
   const client = clientFor(flags);
   await requireIngress(client);
   const wait: Wait = flags.wait ? waitFor.bind(null, flags) : () => Promise.resolve();
-  const isUpdated = await updateIngress(client, wait);
+  const isUpdated = await updateIngress(client, wait, console.log);
   if (!flags.wait) console.log(isUpdated ? 'Updating the ingress.' : "The ingress's settings are up to date.");
   // An earlier run may have been interrupted before the new pods were ready.
   else if (!isUpdated) await wait(() => obstacleOf(client), 'The ingress is up to date.');

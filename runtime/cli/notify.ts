@@ -34,7 +34,7 @@ const secretPath = `${secretsPath}/${notifySecret.name}`;
 export function addNotify(program: Command): Command {
   return program
     .command('notify')
-    .description("send the cluster's problems to a webhook, such as Slack's or Mattermost's")
+    .description("send the cluster's problems to a webhook, such as that of Slack, Mattermost, Discord, Teams or ntfy")
     .argument('[url]', 'the webhook; - reads it from standard input, and none removes it')
     .option('--heartbeat <url>', 'a URL that the leader gets every minute; also takes - and none')
     .option('--name <name>', 'what messages call this cluster')
@@ -112,7 +112,9 @@ async function test(client: RawClient, receiver: Receiver, settings: Settings, i
     throw new Error(
       `the cluster's call to the ${receiver} failed: ${failure}${isChanged ? '. Nothing was changed' : ''}`,
     );
-  console.log(receiver === 'webhook' ? 'The webhook accepted a test message.' : 'The heartbeat URL answered.');
+  if (receiver === 'heartbeat') return console.log('The heartbeat URL answered.');
+  // A receiver may answer before it posts the message, as Teams does.
+  console.log('The webhook accepted a test message. Check that it has appeared.');
 }
 
 function describe({ webhook, heartbeat, releases, paused }: Settings): string {

@@ -14,6 +14,10 @@ interface RehearseFlags extends ClientFlags {
   readonly nodes?: string;
 }
 
+const rolesAdvice =
+  "a rehearsal copies the pods and nodes of the whole cluster, and your roles don't let you list them all. Ask an " +
+  'administrator for the output of `shoal rehearse -n NAMESPACE -o json`, or for the role in examples/rehearse-role.yaml';
+
 const collect = (value: string, earlier: readonly string[] = []): string[] => [...earlier, value];
 
 export function addRehearse(program: Command): Command {
@@ -63,7 +67,7 @@ async function rehearse(file: string | undefined, flags: RehearseFlags): Promise
 }
 
 async function readLiveCluster(flags: ClientFlags): Promise<Inventory> {
-  const { createClient } = await import('../../sdk/client.ts');
+  const { ApiError, createClient } = await import('../../sdk/client.ts');
   const { readInventory } = await import('../../sdk/inventory.ts');
   const { endpointOf } = await import('../client/kubeconfig.ts');
   const { createHttpTransport } = await import('../client/transport.ts');
@@ -72,6 +76,7 @@ async function readLiveCluster(flags: ClientFlags): Promise<Inventory> {
     return await readInventory(createClient(transport, 'shoal-rehearse'));
   } catch (error) {
     // Exit code 1 would say that a weakness was found.
-    throw new WrongCall(`cannot read the cluster: ${messageOf(error)}`);
+    const isForbidden = error instanceof ApiError && error.code === 403;
+    throw new WrongCall(`cannot read the cluster: ${isForbidden ? rolesAdvice : messageOf(error)}`);
   }
 }

@@ -2,6 +2,9 @@
 
 import { styleText } from 'node:util';
 import type { PeerStatus } from '../../actors/member/status/status.ts';
+import { messageOf } from '../../cluster/error-message.ts';
+import { gpusPath } from '../../cluster/protocol/gpu-use.ts';
+import type { GpuList } from '../../cluster/protocol/gpu-use.ts';
 import { incidentsOf } from '../../cluster/protocol/incidents.ts';
 import { sitesHeadline } from '../../cluster/protocol/sites.ts';
 import { computer } from '../client/computer.ts';
@@ -11,6 +14,7 @@ import { localWorker } from '../client/kubeconfig-choice.ts';
 import { openClient } from '../client/requests.ts';
 import type { ClientFlags } from '../client/requests.ts';
 import { floatingIpColumns, floatingIpRows } from './status/floating-ips.ts';
+import { gpuLines } from './status/gpus.ts';
 import { domainColumns, domainRows } from './ingress/domains.ts';
 import { outdatedContexts } from './saved-contexts.ts';
 import { describeUpgrade } from './upgrade.ts';
@@ -23,15 +27,22 @@ import { table } from '../client/table.ts';
 export async function status(flags: ClientFlags & { readonly output: 'text' | 'json' }): Promise<void> {
   const worker = localWorker(flags);
   if (worker !== null) return showOwnStatus(worker, flags.output);
-  const found = await openClient(flags).json<PeerStatus>('GET', '/shoal/v1/status');
-  computer().console.log(flags.output === 'json' ? JSON.stringify(found, null, 2) : page(found));
+  const client = openClient(flags);
+  const found = await client.json<PeerStatus>('GET', '/shoal/v1/status');
+  // The rest of the status is worth having without them.
+  const gpus = found.gpuNodes ? await client.json<GpuList>('GET', gpusPath).catch(warnOfGpus) : undefined;
+  computer().console.log(flags.output === 'json' ? JSON.stringify({ ...found, gpus }, null, 2) : page(found, gpus));
   if (flags.output === 'text') {
     for (const warning of [...await certificateWarnings(flags), ...await outdatedContexts(flags, found)]) computer().console.log(styleText('yellow', warning));
   }
 }
 
+function warnOfGpus(error: unknown): undefined {
+  computer().console.error(`warning: the GPUs are left out, because their use couldn't be read: ${messageOf(error)}`);
+}
+
 /** For people: members by name, columns as wide as their longest cell. */
-function page(found: PeerStatus): string {
+function page(found: PeerStatus, gpus: GpuList | undefined): string {
   const members = [...found.members].sort((a, b) => a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
   const rows = members.map((member) => [
     member.name, `${member.leader ? 'leader' : member.voter ? 'voter' : 'learner'}${member.witness ? ', witness' : ''}`, member.liveness,
@@ -45,6 +56,7 @@ function page(found: PeerStatus): string {
     ...siteLines(found),
     table(['NAME', 'ROLE', 'LIVENESS', 'APPLIED', 'ADDRESSES'], rows), '',
     ...ofWorkers.length > 0 ? [table(workerColumns, ofWorkers), ''] : [],
+    ...gpus?.cards.length ? [...gpuLines(gpus), ''] : [],
     ...found.floatingIPs?.length ? [table(floatingIpColumns, floatingIpRows(found)), ''] : [],
     ...found.domains?.length ? [table(domainColumns, domainRows(found.domains)), ''] : [],
     ...certificates.length > 0 ? [table(['CERTIFICATE', 'STATE', 'EXPIRES', 'HOSTS'], certificates), ''] : [],

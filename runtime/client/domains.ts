@@ -3,6 +3,7 @@
 import { domainsPath } from '../../cluster/objects/network/domain.ts';
 import type { DomainStatus } from '../../cluster/objects/network/domain.ts';
 import type { Client } from '../../sdk/client.ts';
+import { waitNotices } from './progress.ts';
 import { until } from './waiting.ts';
 
 const pollMs = 1_000;
@@ -23,6 +24,7 @@ export async function awaitDomains(
   hosts: readonly string[],
   timeoutMs: number,
 ): Promise<readonly DomainStatus[]> {
+  const notice = waitNotices();
   return until({ pollMs }, async (waitedMs) => {
     let message = "Shoal's ingress does not serve it.";
     const known = await listDomains(client, namespace).catch((error: Error) => {
@@ -31,10 +33,14 @@ export async function awaitDomains(
     });
     const unknown = { namespaces: [namespace], state: 'NotChecked', isSecure: false, nodes: [], message } as const;
     const found = hosts.map((host): DomainStatus => known.find((each) => each.host === host) ?? { ...unknown, host });
-    const isOpen = found.some(({ state }) => state === 'Checking' || state === 'Waiting');
-    return isOpen && waitedMs() < timeoutMs ? undefined : found;
+    const open = found.filter(isUndecided).map(({ host }) => host);
+    if (open.length === 0 || waitedMs() >= timeoutMs) return found;
+    notice(waitedMs(), `Waiting until ${open.join(', ')} can be visited.`);
+    return undefined;
   });
 }
+
+export const isUndecided = ({ state }: DomainStatus): boolean => state === 'Checking' || state === 'Waiting';
 
 /** One line, such as "shop.example.com is served over HTTPS by 3 nodes." */
 export function describeDomain({ host, state, isSecure, nodes, message }: DomainStatus): string {

@@ -1,7 +1,7 @@
 // Reads kubeconfig files and merges them as kubectl does: the first file to define a name wins.
 
 import { X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, resolve } from 'node:path';
 import { at, listAt, textAt } from '../../cluster/objects/fields.ts';
 import { readTextFile } from '../host/text-file.ts';
@@ -79,6 +79,20 @@ export function readKubeconfig(paths: readonly string[]): MergedKubeconfig {
 /** An empty file defines nothing, as for kubectl. */
 function readConfig(path: string): unknown {
   if (!existsSync(path)) throw new Error(`the kubeconfig ${path} does not exist`);
+  const bytes = readFileSync(path);
+  const known = parsedFiles.get(path);
+  if (known?.bytes.equals(bytes) === true) return known.config;
+  const config = parseConfig(path);
+  if (parsedFiles.size >= parsedFilesMax) parsedFiles.clear();
+  parsedFiles.set(path, { bytes, config });
+  return config;
+}
+
+/** By path. Each request reads the kubeconfig again, and parsing it would cost more than sending the request. */
+const parsedFiles = new Map<string, { readonly bytes: Buffer; readonly config: unknown }>();
+const parsedFilesMax = 64;
+
+function parseConfig(path: string): unknown {
   const [config = null, ...more] = readYamlDocuments(path);
   if (typeof config !== 'object' || Array.isArray(config)) throw new Error(`${path} is not a kubeconfig`);
   if (more.length > 0) throw new Error(`${path} has ${more.length + 1} YAML documents; expected one`);

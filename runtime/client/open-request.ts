@@ -6,7 +6,7 @@ import { versionHeader } from '../../cluster/protocol/request.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import { startRequest } from '../host/http/request.ts';
 import { tlsOptions } from '../host/http/trust.ts';
-import type { Endpoint } from './kubeconfig.ts';
+import type { Credentials, Endpoint } from './kubeconfig.ts';
 
 /** `server` may have a path of its own, as behind a gateway. The caller ends the request. */
 export function openRequest(
@@ -15,15 +15,11 @@ export function openRequest(
   path: string,
   options: Omit<http.RequestOptions, 'headers'> & { headers?: http.OutgoingHttpHeaders },
 ): http.ClientRequest {
-  const url = new URL(`${server.replace(/\/$/, '')}${path}`),
-    isSecure = url.protocol === 'https:';
-  const { token, insecure = false, proxyUrl = '', headers: identity, ...tls } = endpoint.credentials();
-  // As kubectl does, it sends no credentials in the clear.
-  const headers = {
-    ...options.headers,
-    [versionHeader]: thisRelease.version,
-    ...(isSecure ? { ...identity, ...(token === '' ? {} : { authorization: `Bearer ${token}` }) } : {}),
-  };
+  const url = urlOf(server, path);
+  const isSecure = url.protocol === 'https:';
+  const credentials = endpoint.credentials();
+  const { token: _token, insecure = false, proxyUrl = '', headers: _identity, ...tls } = credentials;
+  const headers = { ...options.headers, ...identityHeaders(url, credentials) };
   // Direct requests use Node's pool of connections.
   const request =
     proxyUrl !== ''
@@ -40,4 +36,13 @@ export function openRequest(
   return request.on('response', ({ statusCode }) => {
     if (statusCode === 401) endpoint.rejected?.();
   });
+}
+
+export const urlOf = (server: string, path: string): URL => new URL(`${server.replace(/\/$/, '')}${path}`);
+
+/** The headers that say who asks. As kubectl does, it sends no credentials in the clear. */
+export function identityHeaders(url: URL, { token, headers }: Credentials): http.OutgoingHttpHeaders {
+  const version = { [versionHeader]: thisRelease.version };
+  if (url.protocol !== 'https:') return version;
+  return { ...version, ...headers, ...(token !== '' && { authorization: `Bearer ${token}` }) };
 }

@@ -31,3 +31,16 @@ export function createProgress(out: NodeJS.WriteStream = computer().process.stdo
     },
   };
 }
+
+/** Shorter waits pass without a word. */
+const quietMsMax = 2_000;
+
+/** Returns a function for each check of a wait. Once that has taken a while, it says why on the standard error. */
+export function waitNotices(isShown = true): (waitedMs: number, reason: string) => void {
+  let last = '';
+  return (waitedMs, reason) => {
+    if (!isShown || waitedMs < quietMsMax || reason === last) return;
+    last = reason;
+    computer().console.error(reason);
+  };
+}

@@ -1,13 +1,12 @@
 // Carries the requests of the library and the commands to a real cluster. When a server fails, a request goes on to the
 // next one if it was never sent, or if it is safe to repeat.
 
-import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { messageOf } from '../../sdk/environment.ts';
 import type { HttpRequest, HttpResponse, Transport } from '../../sdk/environment.ts';
 import { sdkLimits } from '../../sdk/limits.ts';
 import { computer } from './computer.ts';
-import type { ExchangeOptions } from './exchange.ts';
+import type { ExchangeOptions, Response } from './exchange.ts';
 import type { Endpoint } from './kubeconfig.ts';
 import { isIdempotent, NoAnswer, rethrowAsUnsent } from './repeats.ts';
 
@@ -66,11 +65,7 @@ export async function sendRequest(
   request: HttpRequest,
   options: TransportOptions,
 ): Promise<Answer> {
-  if (request.method !== 'GET') {
-    const read = (path: string): Promise<Answer> =>
-      sendRequest(endpoint, { method: 'GET', path }, { ...options, guard: undefined });
-    await endpoint.checkLevel?.(request, read).catch(rethrowAsUnsent);
-  }
+  if (request.method !== 'GET') await checkLevel(endpoint, request, options);
   return tryServers(endpoint, request, options, (send) => {
     const attempt: Attempt = (each) => send(each).then(answerOf);
     return options.guard === undefined || request.method === 'GET'
@@ -79,14 +74,21 @@ export async function sendRequest(
   });
 }
 
-const answerOf = async (response: IncomingMessage): Promise<Answer> => ({
+/** Rejects if the cluster is too old for this write. Calling it early saves the first write a round trip. */
+export async function checkLevel(endpoint: Endpoint, write: HttpRequest, options: TransportOptions): Promise<void> {
+  const read = (path: string): Promise<Answer> =>
+    sendRequest(endpoint, { method: 'GET', path }, { ...options, guard: undefined });
+  await endpoint.checkLevel?.(write, read).catch(rethrowAsUnsent);
+}
+
+const answerOf = async (response: Response): Promise<Answer> => ({
   status: response.statusCode ?? 0,
   warning: response.headers.warning ?? '',
   body: await text(response).catch((error: unknown) => Promise.reject(new NoAnswer(messageOf(error), true))),
 });
 
 /** Sends a GET, and leaves the body for the caller to read. */
-export function openStream(endpoint: Endpoint, path: string, options: TransportOptions): Promise<IncomingMessage> {
+export function openStream(endpoint: Endpoint, path: string, options: TransportOptions): Promise<Response> {
   const request = { method: 'GET', path } as const;
   return tryServers(endpoint, request, options, (send) => send(request));
 }
@@ -101,7 +103,7 @@ async function tryServers<T>(
   endpoint: Endpoint,
   request: HttpRequest,
   options: TransportOptions,
-  ask: (send: (request: HttpRequest) => Promise<IncomingMessage>) => Promise<T>,
+  ask: (send: (request: HttpRequest) => Promise<Response>) => Promise<T>,
 ): Promise<T> {
   const order = serverOrders.get(endpoint) ?? new Set(endpoint.servers);
   serverOrders.set(endpoint, order);

@@ -15,7 +15,7 @@ export interface Pace {
 }
 
 /** Returns undefined or false to keep waiting. Any other value, including null, is the result. */
-type Check<T> = (waitedMs: () => number) => Promise<T | undefined | false> | T | undefined | false;
+export type Check<T> = (waitedMs: () => number) => Promise<T | undefined | false> | T | undefined | false;
 
 /** Runs `check` at once, and then after each pause, until it returns a result or throws. */
 export async function until<T>({ pollMs, clock = computer(), signal }: Pace, check: Check<T>): Promise<T> {

@@ -20,8 +20,8 @@ export interface ProbesOptions {
   readonly flows: Pick<FlowStreams, 'open'>;
   /** Whether a connection from the host to this pod address reaches the pod. */
   readonly reaches: (podIP: string) => boolean;
-  /** Whether the pod with this address listens on any port. Null if the node can't tell. */
-  readonly listens?: (podIP: string) => Promise<boolean | null>;
+  /** Whether the pod with this address listens on any port, or has a client there. Null if the node can't tell. */
+  readonly listens?: (podIP: string, isInUse?: boolean) => Promise<boolean | null>;
   readonly deliver: (event: HostEvent<'probes'>) => void;
 }
 
@@ -51,7 +51,7 @@ export function createProbes(options: ProbesOptions): ProbesPort & { close(): vo
 /** Aborting `signal` releases the timers and every connection and command that the attempt opened. */
 async function attempt(options: ProbesOptions, request: ProbeRequest, signal: AbortSignal): Promise<ProbeResult> {
   const { action, timeoutMs } = request;
-  if (action.type === 'listens') return checkListening(options, request, signal);
+  if (action.type === 'listens') return checkListening(options, request, action.isInUse === true, signal);
   const timedOut = failure(`${describe(action)}: timed out after ${timeoutMs / 1000}s`);
   const result =
     action.type === 'exec'
@@ -105,11 +105,13 @@ function checkNetwork(
 async function checkListening(
   { listens }: ProbesOptions,
   { podIP, timeoutMs }: ProbeRequest,
+  isInUse: boolean,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
-  const answer = await Promise.race([listens?.(podIP) ?? null, sleep(timeoutMs, null, { signal })]).catch(() => null);
+  const listing = listens?.(podIP, isInUse) ?? null;
+  const answer = await Promise.race([listing, sleep(timeoutMs, null, { signal })]).catch(() => null);
   if (answer === null) return { outcome: 'unknown', message: "can't list the pod's sockets" };
-  return answer ? success : failure('the pod listens on no port');
+  return answer ? success : failure(isInUse ? 'the pod has no client' : 'the pod listens on no port');
 }
 
 function describe(action: ProbeAction): string {

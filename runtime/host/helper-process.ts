@@ -2,11 +2,12 @@
 // call is pending. What to do about a call that hangs is up to the caller.
 
 import { spawn } from 'node:child_process';
+import { compileCacheDir } from './compile-cache.ts';
 
 export interface HelperOptions<Message> {
   /** Names the process in errors. */
   readonly title: string;
-  /** The script and its arguments. */
+  /** The script and its arguments. It should call `flushCompileCache`, which Node does only at an ordinary exit. */
   readonly args: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
   readonly idleMs: number;
@@ -28,7 +29,7 @@ export function startHelperProcess<Request extends object, Message, Reply>(
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', ...options.args], {
     cwd: '/',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    env: { ...process.env, ...options.env },
+    env: { ...process.env, NODE_COMPILE_CACHE: compileCacheDir(), ...options.env },
   });
   const pending = new Map<number, PromiseWithResolvers<Reply>>();
   const idle = setTimeout(() => pending.size === 0 && end('was idle'), options.idleMs).unref();

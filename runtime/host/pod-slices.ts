@@ -6,6 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runTool } from './command.ts';
+import { containersLosingGpus, reloadDamage } from './gpu-reload.ts';
 import { replaceFile } from './replace-file.ts';
 
 const parentSlice = 'shoal.slice';
@@ -29,6 +30,9 @@ export async function keepSlicesAtShutdown(unitDir: string = '/run/systemd/syste
   // Only slices that were loaded before need a reload, and then their parent was too.
   const { output } = await runTool('systemctl', ['show', '--property=DefaultDependencies', parentSlice], timeoutMs);
   if (output === 'DefaultDependencies=no') return;
+  const atRisk = await containersLosingGpus();
+  if (atRisk.length > 0)
+    throw new Error(`Shoal left out \`systemctl daemon-reload\`, because that ${reloadDamage(atRisk)}`);
   const { ok, error } = await runTool('systemctl', ['daemon-reload'], timeoutMs);
   if (!ok) throw new Error(`systemctl daemon-reload failed: ${error}`);
 }

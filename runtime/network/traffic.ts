@@ -12,7 +12,7 @@ import { probeAddress } from '../../cluster/objects/network/node-network.ts';
 import type { Route, TrafficPort } from '../../cluster/ports.ts';
 import type { NetworkPlan, PodNetworkPort } from '../../cluster/ports/pod-network.ts';
 import { createConnectionEnder } from './connections.ts';
-import { isListening } from './connections/listening.ts';
+import { isConnected, isListening } from './connections/listening.ts';
 import type { EngineReach } from './engine-reach.ts';
 import type { Bridge } from './podnetwork/bridge.ts';
 import { markRunning } from './podnetwork/cleanup.ts';
@@ -57,8 +57,12 @@ export interface TrafficOptions {
 export interface Traffic extends TrafficPort, PodNetworkPort {
   /** Whether this process can connect to the addresses of its pods. */
   readonly reachesPods: boolean;
-  /** Whether a pod of this node listens on any port. Null if that can't be told, as in relay mode. */
-  listens(podIP: string): Promise<boolean | null>;
+  /** Whether a pod of this node listens on any port, or has a client there. Null if that can't be told, as in relay mode. */
+  listens(podIP: string, isInUse?: boolean): Promise<boolean | null>;
+  /** Whether a pod of this node has a TCP connection to one of the addresses. Null if that can't be told. */
+  isConnected(podIP: string, ips: readonly string[]): Promise<boolean | null>;
+  /** Resolves once the routes last given to `apply` are in force, to false if they can't be loaded. */
+  areRoutesInForce(): Promise<boolean>;
   /** The peer relays traffic itself, because it can't use the kernel. */
   readonly isLimited: boolean;
   /** For a runtime whose sandboxes have network namespaces. Leases are kept in `dir`. Null in relay mode. */
@@ -140,7 +144,9 @@ export function createTraffic(options: TrafficOptions): Traffic {
 
   return {
     reachesPods: dial === undefined,
-    listens: (podIP) => isListening(ender.sandboxAt(podIP)),
+    listens: (podIP, isInUse) => isListening(ender.sandboxAt(podIP), isInUse),
+    isConnected: (podIP, ips) => isConnected(ender.sandboxAt(podIP), ips),
+    areRoutesInForce: async () => kernel?.rulesLoaded().then(() => true, () => false) ?? true,
     isLimited: kernel === null,
     lacksHairpin,
     apply(routes) {

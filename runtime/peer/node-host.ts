@@ -6,8 +6,10 @@ import type { ContainersPort, PeerEvent, Ports } from '../../cluster/ports.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { openLogKeeper } from '../engines/kept-logs/keeper.ts';
 import { openContainers } from '../engines/containers.ts';
-import { openDevices, standardCdiDirs } from '../engines/devices.ts';
+import { openDevices } from '../engines/devices.ts';
+import { createGpuUse } from '../engines/gpu-use.ts';
 import { requireSharedFiles } from '../engines/docker/engine-files.ts';
+import { standardCdiDirs } from '../engines/gpus/finder.ts';
 import type { ClusterImages } from '../engines/images/pod-images.ts';
 import { createProbes } from '../engines/probes.ts';
 import { createFlowStreams } from '../engines/probes/flow-streams.ts';
@@ -34,6 +36,7 @@ import { createRoom } from '../storage/deleted-room.ts';
 import { createVolumes } from '../storage/volumes.ts';
 import { prepareKubeletRoot } from './kubelet-root.ts';
 import { kubeletSettings } from './kubelet-settings.ts';
+import { createRulesPort } from '../network/rules.ts';
 import { listensEverywhere, openTraffic } from './network-settings.ts';
 import { nodeConfig } from './node-config.ts';
 import { writeSettings } from './settings.ts';
@@ -112,7 +115,8 @@ export async function openNodeHost({
     features,
   };
   const cdiDirs = features.includes('CDI') ? null : standardCdiDirs;
-  const devices = await openDevices({ dir, kubeletRoot: kubeletRoot.path, cdiDirs, deliver, log });
+  const gpus = settings.engine === null ? undefined : { hasCdi: cdiDirs === null };
+  const devices = await openDevices({ dir, kubeletRoot: kubeletRoot.path, cdiDirs, gpus, deliver, log });
   const clock = createClock(deliver);
   const dns = createDns({ deliver, log });
   if (settings.engine === null && process.getuid?.() === 0) dns.setAddress(loopbackDnsAddress(peerId));
@@ -176,6 +180,7 @@ export async function openNodeHost({
       probes,
       pressure,
       usageHistory,
+      gpuUse: createGpuUse(deliver),
       watchdog,
       replicatedStorage,
       csi,
@@ -184,6 +189,7 @@ export async function openNodeHost({
       random: createRandomPort(),
       containers: withKubeletProcess({ ...containers, ...keeper.port }, kubeletRoot.path),
       traffic,
+      rules: createRulesPort(traffic, deliver),
       volumeTasks: createVolumeTasks({
         dir,
         thresholds: given.evictionHard,

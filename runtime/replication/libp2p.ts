@@ -73,11 +73,6 @@ export type Network = NetworkPort & {
   close(): Promise<void>;
 };
 
-/** The id of the peer whose directory this is; its identity is made if there is none. */
-export async function createNetworkIdentity(dir: string): Promise<PeerId> {
-  return idOf(peerIdFromPrivateKey(await loadIdentity(dir)));
-}
-
 /** Listens, and is ready when this returns. Throws an error that names an address it can't listen at. */
 export async function createNetwork(options: NetworkOptions): Promise<Network> {
   const key = options.privateKey ?? await loadIdentity(present(options.dir));

@@ -1,5 +1,6 @@
 // The parser of `npm run sim`. It adds the commands and flags that test Shoal itself to those of `shoal sim`.
 
+import { flushCompileCache } from 'node:module';
 import { Command } from 'commander';
 import { campaignCommand } from './campaign.ts';
 import { checkCommand } from './check.ts';
@@ -37,6 +38,8 @@ export function rigProgram(): Command {
 
 async function work(): Promise<void> {
   const { serve } = await import('../swarm/search/jobs.ts');
+  // Node would write the cache at the exit, but a worker ends by SIGKILL.
+  flushCompileCache();
   optimizeLater();
   serve();
 }

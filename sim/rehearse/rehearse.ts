@@ -11,13 +11,14 @@ import { scenarioLimits } from '../scenario/limits.ts';
 import { loadScenario } from '../scenario/file/load.ts';
 import type { ScenarioSource } from '../scenario/file/load.ts';
 import { cautionsOf } from './cautions.ts';
+import { ownersAmong } from './copy/owners.ts';
 import { namespaceOf } from './copy/types.ts';
 import { commandOf } from './fix.ts';
 import { createPool } from './pool.ts';
 import { findRemedy } from './remedy.ts';
 import type { Attempt } from './remedy.ts';
 import { hasWeakness, isAlreadyDown, isSurvived } from './report.ts';
-import type { Findings, Rehearsal, Trial } from './report.ts';
+import type { Findings, PlacedPod, Rehearsal, Trial } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { fromFiles, fromInventory, fromScenario } from './sources.ts';
 import type { Files, Subject } from './sources.ts';
@@ -102,6 +103,7 @@ export async function rehearse(
       platform: snapshot.platform,
       voters: snapshot.voters,
       ...(namespaces.length > 0 && { namespaces }),
+      placement: placementOf(snapshot, original.findings),
       assumptions,
       cautions: [...(isHarmful ? [harmfulChange] : []), ...cautionsOf(snapshot, original.findings), ...withheld],
       fixes: fixes.map((fix) => ({ description: fix.description, command: commandOf(fix) })),
@@ -110,6 +112,14 @@ export async function rehearse(
   } finally {
     await pool.close();
   }
+}
+
+function placementOf({ objects: { pods, workloads } }: Snapshot, { applications }: Findings): PlacedPod[] {
+  const ownerOf = ownersAmong(workloads);
+  const judged = new Set(applications.map(({ id }) => id));
+  return pods
+    .map((pod) => ({ name: pod.metadata.name, node: pod.spec.nodeName ?? '', application: ownerOf(pod).id }))
+    .filter(({ node, application }) => node !== '' && judged.has(application));
 }
 
 async function subjectOf(

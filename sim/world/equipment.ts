@@ -9,6 +9,8 @@ import { createSimCsi } from './ports/csi.ts';
 import type { SimCsi } from './ports/csi.ts';
 import { createSimDevices } from './ports/devices.ts';
 import type { SimDevices } from './ports/devices.ts';
+import { createSimGpuUse } from './ports/gpu-use.ts';
+import type { SimGpuUse } from './ports/gpu-use.ts';
 import type { SimScheduler } from './ports/heap.ts';
 import { createSimImageStore } from './ports/image-store.ts';
 import type { SimImageStore } from './ports/image-store.ts';
@@ -19,6 +21,7 @@ import type { SimVolumeTasks } from './ports/volume-tasks.ts';
 export interface Equipment {
   readonly csi: SimCsi | undefined;
   readonly devices: SimDevices | undefined;
+  readonly gpuUse: SimGpuUse | undefined;
   readonly images: SimImageStore | undefined;
   readonly volumeTasks: SimVolumeTasks | undefined;
   /** The ports for the process that is starting on the machine. */
@@ -36,11 +39,13 @@ export function createEquipment(
   const randomOf = (salt: number): Random => createRandom(hash32(plan.seed, 0x6571, salt));
   const csi = givenCsi ?? (installed.includes('csi') ? createSimCsi() : undefined);
   const devices = installed.includes('devices') ? createSimDevices() : undefined;
+  const gpuUse = devices && createSimGpuUse();
   const images = installed.includes('images') ? createSimImageStore(surroundings, randomOf(1)) : undefined;
   const volumeTasks = installed.includes('restic') ? createSimVolumeTasks(surroundings, randomOf(2)) : undefined;
   return {
     csi,
     devices,
+    gpuUse,
     images,
     volumeTasks,
     open(machine, deliver) {
@@ -51,6 +56,7 @@ export function createEquipment(
       return {
         ...(csi && { csi: csi.open(machine.name, schedule, deliver) }),
         ...(devices && { devices: devices.open(process) }),
+        ...(gpuUse && { gpuUse: gpuUse.open(process) }),
         ...(images && { imageStore: images.open(process) }),
         ...(volumeTasks && { volumeTasks: volumeTasks.open(process) }),
       };

@@ -61,6 +61,7 @@ import type { SimTraffic } from './ports/traffic.ts';
 import type { SimEngine } from './ports/replicated/engine.ts';
 import type { SimReplication } from './replication.ts';
 import type { Witness } from './witness.ts';
+import type { ProbeRequest } from '../../cluster/ports/probes.ts';
 import { thisRelease } from '../../cluster/release.ts';
 import type { Release } from '../../cluster/release.ts';
 import type { LevelCheck } from './check/log/levels.ts';
@@ -190,6 +191,8 @@ export interface MachineWorld {
   readonly levels?: LevelCheck;
   readonly canary: Canary | null;
   readonly witness: Witness | null;
+  /** Whether a connection is open to the pod of a container that runs no program. A program's kernel knows its own. */
+  hasClients(request: ProbeRequest): boolean;
   /** Of a cluster that is formed from the beginning. */
   members(): readonly LogMember[];
   readonly once: OncePort;
@@ -207,6 +210,9 @@ export const machineCapacity = { cpuMilli: 2_000, memoryBytes: 4 * 1024 ** 3, po
 const token = { id: 'simula', secret: 'abcdefghijklmnop' } as const;
 /** Long after any skewed clock. */
 const tokenExpiryMs = Date.UTC(2100, 0, 1);
+
+/** About what `nft` and `conntrack` take to change a small table. */
+const rulesLoadMs = 20;
 
 /** More than any machine starts. */
 const runsPerMachine = 1_000_000;
@@ -337,11 +343,18 @@ export function boot(world: MachineWorld, machine: Machine): void {
     watchdog: machine.watchdog.open(clock, deliver),
     ...(plan.setup ?? world.nodes?.[number - 1]?.hasPressure) && { pressure: machine.pressure.open(deliver) },
     once: world.once,
+    rules: {
+      confirm: (op) => void scheduler.at(scheduler.nowMs() + rulesLoadMs, () => deliver({ type: 'host', port: 'rules', op, event: true })),
+      // The simulator has no Traefik whose sockets it could list.
+      findConnections: (op) => void scheduler.at(scheduler.nowMs(), () => deliver({ type: 'host', port: 'rules', op, event: true })),
+    },
     probes: {
       run(op, request) {
         world.checker().lifecycle.probed(request, null);
         world.observer?.()?.probed(machine, request, null);
-        machine.host.probe(request, (event) => {
+        machine.host.probe(request, (own) => {
+          const isInUse = request.action.type === 'listens' && request.action.isInUse && world.hasClients(request);
+          const event = isInUse ? { outcome: 'success', message: '' } as const : own;
           world.checker().lifecycle.probed(request, event);
           world.observer?.()?.probed(machine, request, event);
           deliver({ type: 'host', port: 'probes', op, event });

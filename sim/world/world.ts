@@ -192,6 +192,8 @@ export function createWorld(plan: FaultPlan, options: WorldOptions = {}): World 
     deliver, witness, doorOf: (guest) => doorOf(world, guest),
     members: () => founders ??= machines.slice(0, plan.peers - (plan.workers ?? 0)).filter(({ rejoins }) => !rejoins).map(founderOf)
       .map((member, i) => ({ ...member, voter: options.nodes?.[i]?.voter ?? member.voter, ...isWitnessAt(i) && { witness: true } })),
+    hasClients: ({ container, podIP }) =>
+      !world.pods.withProgram.has(container) && machines.some(({ podNetwork }) => podNetwork.isConnectedTo(podIP)),
     once, nodes: options.nodes, threadOf: options.threadOf,
   };
   const machines: Machine[] = Array.from({ length: plan.peers }, (_, i) => createMachine(inner, i + 1, 0, options.nodes?.[i]?.name));

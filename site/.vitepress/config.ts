@@ -15,6 +15,9 @@ const library = {
   ],
 };
 
+/** HTML by language and code. VitePress renders each page for the search too, and highlighting is the slow part. */
+const highlighted = new Map<string, string>();
+
 const markdown: MarkdownOptions = {
   html: false,
   linkify: false,
@@ -54,7 +57,8 @@ const markdown: MarkdownOptions = {
     const fence = rules.fence!;
     rules.fence = rules.code_block = (tokens, index, ...rest) => {
       const { info, content } = tokens[index]!;
-      if (info !== 'mermaid') return fence(tokens, index, ...rest);
+      if (info !== 'mermaid')
+        return highlighted.getOrInsertComputed(`${info}\n${content}`, () => fence(tokens, index, ...rest));
       return `<StateChart source="${utils.escapeHtml(encodeURIComponent(content))}" />`;
     };
   },

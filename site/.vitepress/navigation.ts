@@ -46,7 +46,9 @@ function groupsOf(source: string, except: readonly Link[]): Group[] {
   });
 }
 
-function linksIn(text: string): Link[] {
+/** Only lists name a section's pages. A link in its prose is an aside. */
+function linksIn(section: string): Link[] {
+  const text = section.match(/^(?:-|\d+\.) .*/gm)?.join('\n') ?? '';
   const links = [...text.matchAll(/\[([^\]]+)\]\(([\w/-]+)\.md[)#]/g)];
   return links.map(([, title = '', path]) => ({ text: title.replaceAll('`', ''), link: `/${path}` }));
 }

@@ -18,6 +18,8 @@ export const searchByPage: Plugin = {
     source === 'minisearch' && importer.includes('VPLocalSearchBox')
       ? fileURLToPath(new URL('./page-index.ts', import.meta.url))
       : null,
+  // Only browsers search, so the build that renders the pages needs no index of sections.
+  load: (id, options) => (options?.ssr === true && id === '/@localSearchIndex' ? 'export default {}' : null),
 };
 
 /** Indexes the Markdown in `folder`, and writes the index there for page-index.ts. */

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newKeyPair } from '../../cluster/api/certificates/key-pair.ts';
+import { newKeyPair, newSiteKey } from '../../cluster/api/certificates/key-pair.ts';
 import { createAcme } from '../../runtime/api/acme.ts';
 import { createSimAcme } from '../../sim/world/ports/acme.ts';
 import { createHeap } from '../../sim/world/ports/heap.ts';
@@ -18,7 +18,8 @@ import { until } from '../e2e/cluster.ts';
 import { startPebble } from '../trials/acme/pebble.ts';
 import { beforeAll } from '../before-all.ts';
 
-const [accountKey, key, otherKey] = [1, 2, 3].map(() => newKeyPair(randomUUID).pem);
+const accountKey = newKeyPair(randomUUID).pem;
+const [key, otherKey] = [1, 2].map(() => newSiteKey(randomUUID));
 const { crv, kty, x, y } = createPublicKey(accountKey).export({ format: 'jwk' });
 const thumbprint = createHash('sha256').update(JSON.stringify({ crv, kty, x, y })).digest('base64url');
 

@@ -231,6 +231,22 @@ onDocker('without checksums, a repair spares unrelated images, and pods may try 
   await peer.close();
 });
 
+onDocker('an image that has lost its name in the cut is not trusted when it is pulled again', async (dir) => {
+  if (!hasClassicStore()) return;
+  const first = startPeer(dir, 'first');
+  const id = await new Promise((loaded) => first.bring('q:1', 'q:1', async () => never(loaded(await load('q:1')))));
+  await first.close();
+  // Moving the tag leaves the image without one.
+  await docker.getImage(await load('r:1')).tag({ repo: 'q', tag: '1' });
+  await docker.getImage('q:1').remove();
+  assert.equal((await docker.getImage(id).inspect()).RepoTags, []);
+  truncateSync(pathOf('q'));
+  const peer = startPeer(dir, 'second');
+  assert.match(await peer.get('q:1').catch(String), 'is damaged');
+  assert.is(await peer.find('q:1'), null);
+  await peer.close();
+});
+
 onDocker('an image that the owner built after an interrupted pull stays theirs', async (dir) => {
   const first = startPeer(dir, 'first');
   await new Promise((begun) => first.bring('l:1', 'l:1', () => never(begun())));

@@ -117,6 +117,22 @@ test('a reader sees all of one version or all of the next', async () => {
   assert.equal(fs.readdirSync(path).sort().slice(1), ['..data', 'first', 'sub']);
 });
 
+test("a touch changes the time of a volume's folder, wherever that is, and creates none", async () => {
+  for (const options of [undefined, { engine: { sees: async (path) => !path.includes('/pods/') } }]) {
+    const { volumes } = realNode(options);
+    await volumes.must({ call: 'touch', pod: 'a', name: 'config' });
+    assert.equal((await volumes.must({ call: 'list' })).pods, []);
+    for (const memory of [false, true]) {
+      const name = `config-${memory}`;
+      const source = files({ key: 'value' }, { memory });
+      const { path } = await volumes.must({ call: 'set-up', pod: 'a', name, source });
+      fs.utimesSync(path, 0, 0);
+      await volumes.must({ call: 'touch', pod: 'a', name });
+      assert.ok(fs.statSync(path).mtimeMs > 0, name);
+    }
+  }
+});
+
 test('files are rewritten if they are damaged, and not otherwise', async () => {
   const { volumes } = realNode();
   const source = files({ key: 'value' }, { mountPoints: ['conf.d/extra'] });

@@ -9,6 +9,7 @@
 
 import { parseArgs } from 'node:util';
 import { install } from '../../sim/swarm/mutants/hook.ts';
+import { resolveOwnImportsQuickly } from '../../sim/world/own-imports.ts';
 import { denseMutants } from './mutants.ts';
 import type { Run } from './seed.ts';
 import { exceptions, idleChecks, newTally } from './tally.ts';
@@ -29,6 +30,7 @@ if (flags.mutant !== undefined) {
   const mutant = denseMutants.find(({ name }) => name === flags.mutant);
   install(mutant ?? refuse(`--mutant takes one of ${denseMutants.map(({ name }) => name).join(', ')}`));
 }
+resolveOwnImportsQuickly();
 // These load the product, so they come after its mutant.
 const { shapes } = await import('./cluster.ts');
 const { ordinaryFaults } = await import('./faults.ts');

@@ -3,6 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
+import type { Duplex } from 'node:stream';
+import { connect } from 'node:tls';
 import { parse } from 'yaml';
 import type { Node, Pod } from '../../cluster/objects/types.ts';
 
@@ -16,6 +18,7 @@ export interface NodeView { readonly name: string; readonly ready: string; reado
 
 export interface ApiClient {
   readonly server: string;
+  /** A PATCH with a `fieldManager` is a server-side apply, and any other a merge patch. */
   send(method: string, path: string, body?: unknown, timeoutMs?: number): Promise<ApiAnswer>;
   /** The decoded body; an answer of 400 or above throws with its message. */
   json<T>(method: string, path: string, body?: unknown): Promise<T>;
@@ -44,15 +47,18 @@ export function readCredentials(kubeconfig: string): Credentials & { readonly se
   };
 }
 
+/** Opens a connection to a server that this process can't reach by itself. */
+export type Dial = (host: string, port: string) => Duplex;
+
 /** A client of the first cluster of a kubeconfig, as its first user. */
-export function connectClient(kubeconfig: string): ApiClient {
+export function connectClient(kubeconfig: string, dial?: Dial): ApiClient {
   const { server, ...tls } = readCredentials(kubeconfig);
-  return clientOf(server, tls);
+  return clientOf(server, tls, dial);
 }
 
-export function clientOf(server: string, tls: Credentials): ApiClient {
+export function clientOf(server: string, tls: Credentials, dial?: Dial): ApiClient {
   const send: ApiClient['send'] = (method, path, body, timeoutMs = 30_000) =>
-    exchange(new URL(path, server), method, tls, body, timeoutMs);
+    exchange(new URL(path, server), method, tls, body, timeoutMs, dial);
   async function json<T>(method: string, path: string, body?: unknown): Promise<T> {
     const answer = await send(method, path, body);
     const value = JSON.parse(answer.body) as T & { message?: string };
@@ -76,13 +82,17 @@ export function clientOf(server: string, tls: Credentials): ApiClient {
 }
 
 function exchange(
-  url: URL, method: string, tls: Credentials, body: unknown, timeoutMs: number,
+  url: URL, method: string, tls: Credentials, body: unknown, timeoutMs: number, dial?: Dial,
 ): Promise<ApiAnswer> {
   return new Promise((done, fail) => {
     const text = body === undefined ? null : JSON.stringify(body);
-    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const patch = url.searchParams.has('fieldManager') ? 'apply-patch+yaml' : 'merge-patch+json';
+    const type = `application/${method === 'PATCH' ? patch : 'json'}`;
     const headers = { accept: 'application/json', ...text === null ? {} : { 'content-type': type } };
-    const options = { method, ...tls, headers, timeout: timeoutMs, agent: false };
+    const host = url.hostname.replaceAll(/[[\]]/g, '');
+    const route = dial === undefined ? { agent: false }
+      : { createConnection: () => connect({ ...tls, host, socket: dial(host, url.port) }).setTimeout(timeoutMs) };
+    const options = { method, ...tls, headers, timeout: timeoutMs, ...route };
     const outgoing = request(url, options, (response) => {
       const parts: Buffer[] = [];
       response.on('data', (part: Buffer) => parts.push(part));

@@ -96,9 +96,9 @@ export interface Cluster {
 const shoal = fileURLToPath(new URL('../../runtime/cli/shoal.ts', import.meta.url));
 const startTimeoutMs = 60_000, stopTimeoutMs = 20_000, tokenMs = 600_000;
 
-/** Loads libp2p on demand: that takes a second, and most files that import this one start no cluster through it. */
+/** Loads libp2p's keys on demand, because most files that import this one start no cluster through it. */
 async function createNetworkIdentity(dir: string): Promise<string> {
-  return (await import('../../runtime/replication/libp2p.ts')).createNetworkIdentity(dir);
+  return (await import('../../runtime/replication/libp2p/identity.ts')).createNetworkIdentity(dir);
 }
 
 let clusters = 0;

@@ -350,6 +350,9 @@ step('a peer serves it too, and a user sees only their namespace', async (cluste
   viewer = await openPage(await (await startDashboard(join(cluster.dir, 'viewer'))).link());
   await sees(viewer, /^cart-/);
   assert.not.match(await viewer.innerText('main'), /billing|Leader/);
+  await go(viewer, '/rehearsal');
+  await viewer.getByRole('button', { name: 'Rehearse now' }).click();
+  await sees(viewer, "your roles don't let you list them all. Ask an administrator", 'rehearsal-refused');
 });
 
 step('when the leader that serves it is killed, it shows the election through another peer', async () => {

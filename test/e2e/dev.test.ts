@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
+import { createNetworkIdentity } from '../../runtime/replication/libp2p/identity.ts';
 import { needingDocker } from '../docker.ts';
 import { freePort } from '../ports.ts';
 import { connectClient } from './client.ts';

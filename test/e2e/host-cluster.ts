@@ -10,6 +10,7 @@ import type { Pod } from '../../cluster/objects/types.ts';
 import { removePodVolumes } from '../../runtime/storage/volumes.ts';
 import { makeBusybox } from '../docker.ts';
 import { until } from './cluster.ts';
+import { readyNodeCount } from './host-client.ts';
 import { startHosts } from './hosts.ts';
 import type { Host, HostsOptions, Namespace } from './hosts.ts';
 import type { Containerd } from '../containerd.ts';
@@ -30,6 +31,7 @@ export interface HostPeer extends Host {
 export interface HostCluster {
   readonly peers: readonly HostPeer[];
   readonly router: Namespace;
+  readonly outsiders: readonly Host[];
   /** Counted from 1, as in their names. */
   peer(n: number): HostPeer;
   /** Waits until exactly `count` pods match and all are ready. They are sorted by node. */
@@ -42,6 +44,8 @@ export interface HostClusterOptions extends HostsOptions {
   readonly runtime?: 'containerd' | 'docker';
   /** How many of the last hosts join as workers. */
   readonly workers?: number;
+  /** How many of the last hosts run no peer, like an owner's computer. The other options don't count them. */
+  readonly outsiders?: number;
   /** The last host joins as a witness. */
   readonly hasWitness?: boolean;
   /** Further flags for every peer. */
@@ -73,7 +77,8 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     daemons.push(daemon);
     return ['--runtime', 'containerd', '--container-runtime-endpoint', daemon.socket];
   }
-  const peers = hosts.all.map(peerOn);
+  const peers = hosts.all.slice(0, hosts.all.length - (options.outsiders ?? 0)).map(peerOn);
+  const outsiders = hosts.all.slice(peers.length);
   function peer(n: number): HostPeer {
     const found = peers[n - 1];
     if (found === undefined) throw new Error(`there is no host ${n}`);
@@ -97,7 +102,7 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     const newToken = (...more: string[]): Promise<string> =>
       first.ok([...shoal, 'token', 'create', ...more, '--kubeconfig', first.kubeconfig]);
     const workers = peers.slice(peers.length - (options.workers ?? 0));
-    const token = await newToken(),
+    const token = peers.length > 1 ? await newToken() : '',
       workerToken = workers.length > 0 ? await newToken('--worker') : '';
     const tokens = new Map(workers.map((worker) => [worker, workerToken]));
     if (options.hasWitness === true) tokens.set(peer(peers.length), await newToken('--witness'));
@@ -114,7 +119,7 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     );
     await until(
       'all nodes to be ready',
-      async () => (await first.kubectl('get', 'nodes')).match(/ Ready /g)?.length === peers.length,
+      async () => (await readyNodeCount(first, first.kubeconfig)) === peers.length,
       patienceMs,
     );
   } catch (error) {
@@ -122,7 +127,7 @@ export async function startHostCluster(options: HostClusterOptions): Promise<Hos
     await close();
     throw error;
   }
-  return { peers, router: hosts.router, peer, close, readyPods: (...args) => readyPods(peer(1), ...args) };
+  return { peers, router: hosts.router, outsiders, peer, close, readyPods: (...args) => readyPods(peer(1), ...args) };
 }
 
 export function printLogs(peers: readonly HostPeer[]): void {

@@ -55,10 +55,18 @@ export interface HostsOptions {
   readonly inMemory?: boolean;
   /** Gives each host's programs its name as their host name, instead of this machine's. */
   readonly named?: boolean;
+  /** Returns the words to put before each of the host's commands, its engine's included. */
+  prefixFor?(host: Namespace): Promise<readonly string[]>;
 }
+
+const obstacles = new Map<boolean, string | null>();
 
 /** Why test hosts can't be created here, or null if they can. */
 export function hostsObstacle(docker = true): string | null {
+  return obstacles.getOrInsertComputed(docker, findObstacle);
+}
+
+function findObstacle(docker: boolean): string | null {
   if (!isLinuxRoot()) return 'test hosts need root on Linux';
   const programs = ['ip', 'nft', 'nsenter', 'conntrack', 'iptables', 'busybox', ...(docker ? ['dockerd'] : [])];
   const missing = programs.find((program) => spawnSync(program, ['--help'], { stdio: 'ignore' }).error);
@@ -83,6 +91,7 @@ export async function startHosts({
   docker = true,
   inMemory = false,
   named = false,
+  prefixFor,
 }: HostsOptions): Promise<Hosts> {
   const obstacle = hostsObstacle(docker);
   if (obstacle !== null) throw new Error(obstacle);
@@ -90,12 +99,12 @@ export async function startHosts({
   const created: string[] = [],
     all: Host[] = [];
   const ipOf = (lan: number, number: number): string => (isPublic ? `203.0.113.${number}` : addressOf(lan, number));
-  const create = (name: string, ip: string): Namespace => {
+  const create = (name: string, ip: string, prefix: readonly string[] = []): Namespace => {
     const netns = `${basename(root)}-${name}`;
     execFileSync('ip', ['netns', 'add', netns]);
     created.push(netns);
     configure(netns, 'link set lo up');
-    return enter(netns, { name, ip, dir: join(root, name) }, named);
+    return enter(netns, { name, ip, dir: join(root, name) }, named, prefix);
   };
   const ending = {
     kill: () => destroy(root, created.splice(0)),
@@ -114,9 +123,11 @@ export async function startHosts({
     if (isPublic) configure(hub, `address add ${router.ip}/24 dev lan0`);
     for (const [index, lan] of lans.entries()) {
       const number = index + 1;
-      const host = create(`host-${number}`, ipOf(lan, number)),
+      const prefix: string[] = [];
+      const host = create(`host-${number}`, ipOf(lan, number), prefix),
         netns = `${basename(root)}-${host.name}`;
       if (inMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', host.dir]);
+      prefix.push(...((await prefixFor?.(host)) ?? []));
       const heal = (): void => configure(hub, `link set ${host.name} master lan${lan} up`);
       configure(hub, ...plugCommands({ port: host.name, lan, namespace: netns, number }));
       configure(netns, ...addressCommands(host.ip));
@@ -135,7 +146,12 @@ export function configure(netns: string, ...commands: readonly string[]): void {
   execFileSync('ip', ['-netns', netns, '-batch', '-'], { input: `${commands.join('\n')}\n` });
 }
 
-function enter(netns: string, { name, ip, dir }: Pick<Namespace, 'name' | 'ip' | 'dir'>, named: boolean): Namespace {
+function enter(
+  netns: string,
+  { name, ip, dir }: Pick<Namespace, 'name' | 'ip' | 'dir'>,
+  named: boolean,
+  prefix: readonly string[],
+): Namespace {
   mkdirSync(dir);
   const inherited = Object.entries(process.env).filter(([key]) => !/_proxy$|^DOCKER_/i.test(key));
   const env = {
@@ -145,7 +161,12 @@ function enter(netns: string, { name, ip, dir }: Pick<Namespace, 'name' | 'ip' |
   };
   const naming = named ? ['unshare', '--uts', 'sh', '-c', 'hostname "$0" && exec "$@"', name] : [];
   // `ip netns exec` would remount /sys, and Docker needs the cgroups there.
-  const inside = (command: readonly string[]): string[] => [`--net=/run/netns/${netns}`, ...naming, ...command];
+  const inside = (command: readonly string[]): string[] => [
+    `--net=/run/netns/${netns}`,
+    ...naming,
+    ...prefix,
+    ...command,
+  ];
   const run = (command: readonly string[], input = '', limitMs = 240_000): Promise<Output> =>
     new Promise((resolve) => {
       const child = execFile('nsenter', inside(command), { env, timeout: limitMs }, (error, stdout, stderr) => {

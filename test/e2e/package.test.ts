@@ -69,27 +69,15 @@ test('npx in a checkout runs the sources', async () => {
   assert.not(existsSync(join(source, 'lib')));
 });
 
-/** Installs into a new project, and returns the path of the command. */
-async function install(into, spec) {
-  mkdirSync(into);
-  writeFileSync(join(into, 'package.json'), '{}');
-  await run(into, 'npm', 'install', spec);
-  return join(into, 'node_modules', '.bin', 'shoal');
-}
-
-online('an install from a git URL serves the example', async () => {
-  const into = join(dir, 'from-git'), shoal = await install(into, `git+file://${source}`);
-  assert.match(await run(into, shoal, '--version'), /^v\d+\.\d+\.\d+\n$/);
-  await assertServesHello(shoal, into);
-});
-
 const project = join(dir, 'project'), installed = join(project, 'node_modules', '.bin', 'shoal');
 
 online('an install from the tarball serves the example, and simulates', async () => {
   await buildRelease(join(dir, 'release'), { npm: true });
   const tarball = `shoal-${thisRelease.version}.tgz`;
   assert.match(readFileSync(join(dir, 'release', 'SHA256SUMS'), 'utf8'), tarball);
-  await install(project, join(dir, 'release', tarball));
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{}');
+  await run(project, 'npm', 'install', join(dir, 'release', tarball));
   await assertServesHello(installed, project);
   // Node takes no TypeScript from node_modules, so the bindings come from lib/ here.
   const scenario = { nodes: [{ count: 1 }], duration: '5s', expect: [{ prints: 'checked' }, { neverPrints: 'failed' }],
@@ -187,6 +175,18 @@ online('bash completes commands, flags and their values', async () => {
   for (const [line, expected] of Object.entries(cases)) {
     assert.is(await run(project, 'bash', '-c', script, installed, ...line.split(' ')), `${expected}\n`);
   }
+});
+
+// This comes last and replaces the tarball's copy, so that the same libraries aren't resolved and unpacked twice.
+online('an install from a git URL serves the example', async () => {
+  for (const path of [installed, join(project, 'node_modules', 'shoal'), join(project, '.shoal')]) {
+    rmSync(path, { recursive: true, force: true });
+  }
+  await run(project, 'npm', 'install', `git+file://${source}`);
+  const { packages } = JSON.parse(readFileSync(join(project, 'package-lock.json'), 'utf8'));
+  assert.match(packages['node_modules/shoal'].resolved, `git+file://${source}#`);
+  assert.match(await run(project, installed, '--version'), /^v\d+\.\d+\.\d+\n$/);
+  await assertServesHello(installed, project);
 });
 
 test.run();

@@ -6,6 +6,7 @@ import { needingHosts } from './hosts.ts';
 
 export const sitePrograms = [
   'traefik',
+  'strip',
   'docker-compose',
   'docker-registry',
   'pebble',

@@ -17,6 +17,7 @@ const versions = readdirSync(samplesDir)
   .flatMap((name) => /^([\d.]+)\.tar\.gz$/.exec(name)?.[1] ?? [])
   .sort((a, b) => minorOf(a) - minorOf(b));
 const members = ['peer-1', 'peer-2', 'peer-3'];
+const writtenToday = '/api/v1/namespaces/shop/configmaps/written-today';
 
 test('there is a sample of every earlier release', () => {
   const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
@@ -27,7 +28,7 @@ test('there is a sample of every earlier release', () => {
 inParallel(
   needingHosts(test, false),
   versions,
-  3,
+  2,
   (version) =>
     `the data of ${version} opens without one of three members, which returns later, and its backup is restored`,
   (version, index) =>
@@ -46,7 +47,7 @@ async function openDirectories(sample, version, missing) {
 
   await sample.start(missing);
   const ask = (...args) => until(args.join(' '), () => sample.kubectl(missing, '-n', 'shop', ...args), patienceMs);
-  await ask('get', 'configmap', 'written-today');
+  await until('the write to arrive', () => sample.api(missing).json('GET', writtenToday), patienceMs);
   if (minorOf(version) >= 2) assert.is(await ask('exec', 'ledger-0', '--', 'cat', '/mnt/note'), 'kept');
   if (minorOf(version) >= 3) {
     assert.is(await ask('exec', 'vault-0', '--', 'cat', '/mnt/note'), 'thrice');
@@ -66,14 +67,8 @@ async function restoreBackup(sample) {
 
 /** Retries while the peers elect a leader and raise their level. */
 async function write(sample, peer) {
-  const file = join(sample.dir, 'written-today.json');
-  const metadata = { name: 'written-today', namespace: 'shop' };
-  writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata }));
-  await until(
-    'a write',
-    () => sample.kubectl(peer, 'apply', '--server-side', '--validate=false', '-f', file),
-    patienceMs,
-  );
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'written-today', namespace: 'shop' } };
+  await until('a write', () => sample.api(peer).json('PATCH', `${writtenToday}?fieldManager=test`, object), patienceMs);
 }
 
 /** Compares with what the sample's own release listed. Later releases may add defaults. */

@@ -30,7 +30,7 @@ export const rounds: Readonly<Record<string, (options: Options) => Round>> = {
   classic: (options) => ({
     ...enginePrograms(options, 'uutils', ['qemu']),
     env: { SHOAL_TEST_IMAGE_STORE: 'classic' },
-    tests: only([...engineTests, '/containerd.', 'contract/lending.']),
+    tests: only([...engineTests, '/containerd.', 'contract/lending.', 'contract/new-layers.']),
   }),
 
   containerd(options) {

@@ -3,13 +3,33 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { hostsObstacle, startHosts } from '../e2e/hosts.ts';
+import { endWithUs, forget } from '../ending.ts';
 import { releaseTests } from './shared-release.ts';
 
 const direct = {
   spawn: ([program, ...args]) => spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] }),
+  close: async () => {},
+};
+
+/**
+ * Linux shares CPU between sessions first, and `nice` counts only within one. So a job that is to yield to the test hosts
+ * gets a session of its own, with a low priority. Ctrl-C no longer reaches it there.
+ */
+const background = {
+  spawn([program, ...args]) {
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    const kill = () => process.kill(-child.pid, 'SIGTERM');
+    const started = { close: async () => kill(), kill };
+    endWithUs(started);
+    writeFile(`/proc/${child.pid}/autogroup`, '10').catch(() => {
+      // This system doesn't schedule by sessions.
+    });
+    return child.on('exit', () => forget(started));
+  },
   close: async () => {},
 };
 
@@ -18,10 +38,10 @@ const needUplink = releaseTests;
 
 export const canIsolate = hostsObstacle() === null;
 
-export async function placeFor(files, user) {
+export async function placeFor({ files, kind, user }) {
   const docker = !user && files.some((file) => /needingDocker|probeDocker/.test(readFileSync(file, 'utf8')));
   if (!canIsolate || needUplink.includes(files[0]) || !(docker || user || /^test\/(e2e|contract)\//.test(files[0])))
-    return direct;
+    return kind === 'simulation' ? background : direct;
   const {
     all: [host],
     close,

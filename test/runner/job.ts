@@ -12,7 +12,7 @@ const ticksPerSecond = 100;
 
 export async function runJob({ files, kind, user }, slot) {
   const startMs = performance.now(),
-    place = await placeFor(files, user);
+    place = await placeFor({ files, kind, user });
   const priority = kind === 'simulation' ? ['nice', '-n', '15'] : [];
   const timeoutMs = timeLimitMs(files, kind);
   const env = [

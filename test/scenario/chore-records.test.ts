@@ -104,7 +104,7 @@ test("an abandoned shrink is a problem, and cancelling it raises the minimum and
   const scene = stage();
   scene.cordon('peer-3', true);
   await scene.shoal('leave peer-2 peer-3 --lower-min-copies --yes', killedAfterCordon);
-  scene.until('the problem', () => scene.problem('ChoreUnfinished'), 40_000);
+  scene.until('the problem', () => scene.problem('ChoreUnfinished'), 40_000, 500);
   const message = scene.problem('ChoreUnfinished');
   assert.match(message, /keeps peer-2 cordoned until .* run `shoal leave peer-2 peer-3 --lower-min-copies` again/);
   assert.is(scene.record().requiredCopies, 1);

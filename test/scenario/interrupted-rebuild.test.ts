@@ -12,10 +12,10 @@ test('a restore onto empty machines goes on after an interruption at each step',
   // Each attempt gets one step further than the one before it.
   const faults = [
     killedAt('SSH a release'),
+    killedAt('SSH b release'),
     { kind: 'power', match: 'SSH a restore', machine: 'a', ms: 1_000 },
     killedAt('SSH a restore'),
     killedAt('SSH a install'),
-    killedAt('SSH b release'),
     killedAt('POST .*/secrets'),
     killedAt('SSH b install'),
     killedAt('backup/schedule'),

@@ -58,6 +58,8 @@ async function withDyingLeaders(moment, work) {
   let commands = 0;
   const applied = [];
   const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
+    // The simulated clock stands still while a watch is open, so the commands must poll.
+    if (request.url.includes('watch=true')) return response.writeHead(403).end();
     const body = await buffer(request);
     const isWrite = request.method !== 'GET' && !`${request.url}${body}`.includes('dryRun');
     // Kill the leader only once for each kind of write to the project's lock, because all commands lock in the same

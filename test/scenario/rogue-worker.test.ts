@@ -122,6 +122,7 @@ test('every message that only members may send is refused, on every channel', ()
     { kind: 'flow-open', flow: '1/a', streams, port: 0 },
     { kind: 'flow-input', flow: '1/a', sequence: 0, input: { type: 'data', data: new Uint8Array(1) } },
     { kind: 'usage-ask', id: 1, pods: true },
+    { kind: 'routes-ask', id: '1/1', ip: '10.0.0.2', revision: 0 },
     { kind: 'page-ask', id: '1', path: '/stats/summary' },
     { kind: 'actors-ask', id: '1', selectors: [] },
   ].map(encodeMessage);

@@ -61,7 +61,7 @@ test('a throw in each agent and controller in turn is reported, and disturbs no 
     // This asks every controller for its figures, also those that have nothing to do.
     metrics(scene, 1);
     const name = `${unit.split(' ')[0]} `;
-    scene.until(`status to name ${unit}`, () => problems(scene, 3).some((text) => text.startsWith(name)), 15_000);
+    scene.until(`status to name ${unit}`, () => problems(scene, 3).some((text) => text.startsWith(name)), 15_000, 50);
     scene.pass(1_200);
     scene.until(`${replicas} replicas after ${unit}`, () => readyPods(scene, 'web').length === replicas, 15_000);
     scene.writes(15_000);
@@ -69,7 +69,7 @@ test('a throw in each agent and controller in turn is reported, and disturbs no 
   }
   assert.is(scene.leader().life.peer.log().term, term, 'there was an election');
   assert.not.match(scene.events(), 'NodeNotReady');
-  scene.until('no problem', () => problems(scene, 3).length === 0, 65_000);
+  scene.until('no problem', () => problems(scene, 3).length === 0, 65_000, 500);
 });
 
 test('a pod whose actor keeps failing runs on, and can be deleted', () => {

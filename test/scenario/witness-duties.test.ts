@@ -62,7 +62,7 @@ for (const [peers, direction] of [
     assert.is(problems.find(({ reason }) => reason === 'VotersRelayed')?.subject, 'path/peer-2/peer-3');
     // Of five voters, any three still have one that reaches the other two.
     assert.is(survives, peers === 3 ? 0 : 2);
-    scene.until('the end of the problem', () => statusOf().problems.length === 0, 30_000);
+    scene.until('the end of the problem', () => statusOf().problems.length === 0, 30_000, 500);
   });
 }
 

@@ -29,8 +29,9 @@ export interface Scene {
   nowMs(): number;
   /**
    * Runs until the condition holds, looking every few milliseconds; fails after `ms`. Says how long it took.
+   * Give a condition that builds a status a longer `everyMs`, or it costs more than the simulation.
    */
-  until(what: string, condition: () => boolean, ms: number): number;
+  until(what: string, condition: () => boolean, ms: number, everyMs?: number): number;
   pass(ms: number): void;
   /** Runs until all is as desired. */
   settle(ms?: number): void;
@@ -67,13 +68,13 @@ export function createScene(plan: FaultPlan, options: WorldOptions = {}): Scene 
     const violation = world.violation();
     if (violation !== null) throw new Error(`${violation.oracle}: ${violation.message}`);
   }
-  function until(what: string, condition: () => boolean, ms: number): number {
+  function until(what: string, condition: () => boolean, ms: number, everyMs = stepMs): number {
     const fromMs = heap.nowMs();
     while (!condition()) {
       if (heap.nowMs() - fromMs > ms) {
         throw new Error(`${what}: not within ${ms} ms; ${unsettled(viewOf(world))?.what}`);
       }
-      pass(stepMs);
+      pass(everyMs);
     }
     return heap.nowMs() - fromMs;
   }

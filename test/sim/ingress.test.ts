@@ -43,7 +43,7 @@ const foreignClass = (name) => ({
 test('it is installed on every node, updated, and removed without its Ingresses', () =>
   withRestored(snapshot, async ({ client, sleep }) => {
     for (const image of ['traefik:one', 'traefik:two']) {
-      assert.is(await install(client, { ...options, image }), true);
+      assert.equal(await install(client, { ...options, image }), { isDefault: true, gatewayNote: null });
       for (let n = 0; n < 200 && (await obstacleOf(client)) !== null; n++) await sleep(250);
       assert.is(await obstacleOf(client), null);
       const pods = (await client.list({ apiVersion: 'v1', kind: 'Pod' })).items;
@@ -78,7 +78,7 @@ test("it leaves another controller's class and ports alone", () =>
     const spec = { type: 'LoadBalancer', ports: [{ port: 80 }] };
     await client.create({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'other' }, spec });
     await sleep(1_000);
-    assert.is(await install(client, options), false);
+    assert.is((await install(client, options)).isDefault, false);
     assert.is((await client.create(ingress)).spec.ingressClassName, 'other');
     await sleep(1_000);
     assert.match(await obstacleOf(client), 'port 80/TCP on the nodes is used by Service default/other');

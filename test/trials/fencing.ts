@@ -7,7 +7,7 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fenceAnnotation } from '../../cluster/objects/records/nodes/fencing.ts';
-import { createNetworkIdentity } from '../../runtime/replication/libp2p.ts';
+import { createNetworkIdentity } from '../../runtime/replication/libp2p/identity.ts';
 import { watchdogDir } from '../../runtime/engines/watchdog.ts';
 import { busybox } from '../docker.ts';
 import { until } from '../e2e/cluster.ts';

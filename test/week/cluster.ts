@@ -56,6 +56,7 @@ export function createCluster(week, hostOf) {
   const plan = {
     ...quietPlan({ seed, peers: names.length }),
     ...(witness && { witnessPeer: names.indexOf(witness) + 1 }),
+    ...(week.equipment && { setup: { equipment: week.equipment } }),
     // This fault never strikes. A plan that has one founds its cluster at the previous release's feature level.
     ...(isOld && { faults: [{ kind: 'upgrade' }] }),
   };
@@ -75,9 +76,9 @@ export function createCluster(week, hostOf) {
   const leader = () => leaderOf(world);
 
   /** Resolves with whether `holds` has become true in time. */
-  async function within(ms, holds) {
+  async function within(ms, holds, everyMs = 1_000) {
     const untilMs = loop.now() + ms;
-    while (!holds() && loop.now() < untilMs) await sleep(1_000);
+    while (!holds() && loop.now() < untilMs) await sleep(everyMs);
     return holds();
   }
 

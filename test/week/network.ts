@@ -75,7 +75,9 @@ export function createExchange(
     loop.after(ms, () => send(number, request, { resolve() {}, reject() {} }));
   }
 
-  return (endpoint, server, given, options) =>
+  // As behind a proxy that refuses them, there are no watches, which would only make the commands check more often.
+  const refusal = async () => Object.assign(new PassThrough(), { statusCode: 403, headers: {} }).end();
+  const exchange = (endpoint, server, given, options) =>
     wait((waiter) => {
       const { attemptMs = sdkLimits.requestTimeoutMs, connectMs = attemptMs, silenceMs, signal } = options;
       const request = { ...given, grant, credentials: endpoint.credentials };
@@ -101,4 +103,5 @@ export function createExchange(
         waiter.reject(new NoAnswer('timed out', true)),
       );
     });
+  return (...call) => (call[2].path.includes('?watch=true') ? refusal() : exchange(...call));
 }

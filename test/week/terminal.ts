@@ -8,6 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { createRandom, hexOf } from '../../cluster/random.ts';
 import { runOn } from '../../runtime/client/computer.ts';
+import { countRoundTrips } from '../round-trips.ts';
 import { runNested, runTyped } from './commands.ts';
 import { numberAt, ownersKubeconfig } from './kubeconfigs.ts';
 import { createExchange, scheduleFaults } from './network.ts';
@@ -138,6 +139,8 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
     const faultsAt = scheduleFaults(faults, strike);
     const sleep = (ms) => wait(({ resolve }) => loop.after(ms, resolve));
     const drowsyMs = () => (isChore(line) ? Math.min((loop.now() - printedAtMs) / 6, choreSleepMsMax) : 0);
+    const { counts, exchange } = countRoundTrips(createExchange(cluster, events, { faults, wait, faultsAt, grant }));
+    Object.assign(record, { counts, programs: [] });
     const computer = {
       nowMs: loop.now,
       wallMs: () => loop.now() + cluster.world.machine(1).wallJumpMs,
@@ -165,20 +168,22 @@ export function createTerminal(cluster, { seed, dir, look, log }) {
         print(`${prompt}${typed}`);
         return typed;
       },
-      exchange: createExchange(cluster, events, { faults, wait, faultsAt, grant }),
+      exchange,
       async handshake({ url }, authority) {
         await sleep(10);
         return authority === cluster.machines.authority && cluster.world.machine(numberAt(url)).life?.member === true;
       },
       connectSsh: (destination) =>
         createSsh(cluster, { ...events, dir, sleep, faultsAt, runShoal: runNested })(destination),
-      runProgram: async (words, options = {}) =>
-        words[0] === execPath
+      async runProgram(words, options = {}) {
+        record.programs.push(words.join(' '));
+        return words[0] === execPath
           ? runSelf(words)
           : answerProgram(words, options, {
               release: file ? { file: realCompose } : release,
               snapshots: cluster.snapshots,
-            }),
+            });
+      },
     };
     const words = line.replaceAll('~', dir).split(' ');
     if (file !== undefined && ['deploy', 'compose'].includes(words[0]))

@@ -1,6 +1,6 @@
 // Lays out what a release installs: the npm package, its dependencies as the lock file pins them, and Node.
 
-import { chmodSync, copyFileSync, globSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleProgram } from '../../runtime/cli/loading/bundle.ts';
 import { releaseBundle } from '../../runtime/cli/loading/load.ts';
@@ -22,15 +22,17 @@ export interface TreeOptions {
 
 export const licensesFile = 'THIRD-PARTY-LICENSES';
 
+/** Not globs, because Node's take longer over a tree of this size than all the rest of staging it. */
 const unneeded = [
   // Native code for the Bare runtime, which tar-stream supports beside Node.
-  'node_modules/bare-*/prebuilds',
+  /^node_modules\/bare-[^/]*\/prebuilds$/,
   // Only compilers and programs that import the library read these. They have the npm package.
-  'lib/scenario.schema.json',
-  'package-lock.json',
-  'node_modules/.package-lock.json',
-  '{lib,node_modules}/**/*.{d.ts,d.mts,d.cts,map}',
+  /^lib\/scenario\.schema\.json$/,
+  /^(node_modules\/\.)?package-lock\.json$/,
+  /^(lib|node_modules)\/.*\.(d\.[mc]?ts|map)$/,
 ];
+
+const packageManifest = /(^|\/)node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/;
 
 export async function stageTree({ checkout, tarball, arch, tree, work }: TreeOptions): Promise<void> {
   await unpackPackage(tarball, tree);
@@ -41,10 +43,13 @@ export async function stageTree({ checkout, tarball, arch, tree, work }: TreeOpt
   const { script } = await bundleProgram(tree, 'lib/runtime/cli/program.js');
   writeFileSync(join(tree, releaseBundle), script);
 
-  const packages = globSync('{,**/}node_modules/{*,@*/*}/package.json', { cwd: tree }).map((path) => join(tree, path));
+  const paths = readdirSync(tree, { recursive: true, encoding: 'utf8' });
+  const packages = paths.filter((path) => packageManifest.test(path)).map((path) => join(tree, path));
   const nodeLicense = await installNode(arch, tree, work);
   writeFileSync(join(tree, licensesFile), `== Node.js ${nodeVersion} ==\n\n${nodeLicense}\n${licenses(packages)}`);
-  for (const path of globSync(unneeded, { cwd: tree })) rmSync(join(tree, path), { recursive: true, force: true });
+  for (const path of paths) {
+    if (unneeded.some((pattern) => pattern.test(path))) rmSync(join(tree, path), { recursive: true, force: true });
+  }
 
   symlinkSync('../runtime/cli/shoal', join(tree, 'bin', 'shoal'));
   for (const program of ['runtime/cli/shoal', 'bin/node']) chmodSync(join(tree, program), 0o755);

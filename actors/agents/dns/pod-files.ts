@@ -7,6 +7,7 @@ import type { ObjectMeta } from '../../../cluster/objects/types.ts';
 import type { NodeDns } from '../../../cluster/ports/dns.ts';
 import { formatResolvConf, parseResolvConf } from './resolv-conf.ts';
 import type { ResolverConfig } from './resolv-conf.ts';
+import { templatedHostname } from '../../../cluster/objects/records/projects/swarm-templates.ts';
 
 interface DnsPod {
   readonly metadata: Pick<ObjectMeta, 'name' | 'namespace'>;
@@ -88,7 +89,8 @@ const standardHosts = [
 ];
 
 function shortName({ metadata, spec }: DnsPod): string {
-  return spec.hostnameOverride || (spec.hostname || metadata.name).slice(0, 63).replace(/[-.]+$/, '');
+  const name = spec.hostname || templatedHostname({ metadata, spec }) || metadata.name;
+  return spec.hostnameOverride || name.slice(0, 63).replace(/[-.]+$/, '');
 }
 
 function qualifiedName(pod: DnsPod): string | null {

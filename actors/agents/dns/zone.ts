@@ -15,6 +15,8 @@ import type { State } from '../../../cluster/state/state.ts';
 import { isClusterAddress, namesOf } from './reverse.ts';
 import { serviceDomain, targetsOf } from './targets.ts';
 import type { Target } from './targets.ts';
+import { stackNamesIn } from './stack-names.ts';
+import { isOfProject } from '../../../cluster/objects/records/projects/project-runs.ts';
 
 export interface Zone {
   readonly state: State;
@@ -82,7 +84,24 @@ function clusterRecords(zone: Zone, name: string, [kind, namespace, label, ...re
   const dotted = rest.length === 0 ? null : serviceCalled(zone, namespace, [...rest.toReversed(), label].join('.'));
   if (dotted !== null) return serviceRecords(zone, name, dotted, []);
   const service = serviceCalled(zone, namespace, label);
-  return service === null ? noSuchName : serviceRecords(zone, name, service, rest);
+  const answer = service === null ? noSuchName : serviceRecords(zone, name, service, rest);
+  return answer.code === 'NXDOMAIN' ? swarmRecords(zone, name, namespace, [...rest.toReversed(), label]) : answer;
+}
+
+/** A compose service also has Swarm's names. `tasks.` before a name lists the pods, as a headless Service does. */
+function swarmRecords(zone: Zone, name: string, namespace: string, labels: readonly string[]): DnsAnswer {
+  const listsPods = labels.length > 1 && labels[0] === 'tasks';
+  const own = labels.slice(listsPods ? 1 : 0).join('.');
+  const service = [{ namespace, name: own }, ...stackNamesIn(zone.state, namespace, own)]
+    .map((each) => serviceCalled(zone, each.namespace, each.name))
+    .find((each) => each !== null && isOfProject(each));
+  if (!service) return noSuchName;
+  return serviceRecords(
+    zone,
+    name,
+    listsPods ? { ...service, spec: { ...service.spec, clusterIP: 'None' } } : service,
+    [],
+  );
 }
 
 /** By its name or an alias. */

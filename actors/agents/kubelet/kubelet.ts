@@ -56,6 +56,7 @@ import type { ClaimUse } from '../agent.ts';
 import type { KubeletFencing } from '../fencing/agent.ts';
 import { createDeviceManager } from './devices.ts';
 import type { DeviceManager } from './devices.ts';
+import { awaitsGpuMemory, gpuRejection } from './gpus.ts';
 import { shuttingDownMessage } from '../../../cluster/objects/conditions.ts';
 import { createUsageSampler } from '../stats/history.ts';
 import { createIngressReport } from '../stats/ingress-report.ts';
@@ -111,7 +112,7 @@ export function createKubelet(
   let unowned: readonly string[] = [];
   const livePods = (): string[] => [...holders().map(({ metadata }) => metadata.uid), ...unowned];
   const devices = createDeviceManager(services, livePods, () => registration.changed(false));
-  const registration = createRegistration(services, () => evictions.conditions(), devices.inventory);
+  const registration = createRegistration(services, () => evictions.conditions(), devices.inventory, devices.gpus);
   const reportImages = createImageReporter(services, registration);
   const sweeper = createSweeper(services, (uid) => graceLeftMs(supervised.givenUp(uid)));
   const puller = createPuller(services, recorder);
@@ -215,7 +216,8 @@ export function createKubelet(
     const isNew = pod.status?.startTime === undefined && found.containers.length === 0 && !isEnded(pod)
       && pod.metadata.deletionTimestamp === undefined;
     const verdict = isNew ? judge(pod, others()) : null;
-    if (verdict !== null && judge(pod, others(({ removed }) => !removed)) === null) {
+    const awaitsRoom = verdict !== null && judge(pod, others(({ removed }) => !removed)) === null;
+    if (awaitsRoom || (isNew && awaitsGpuMemory(pod, others()))) {
       waiting.set(uid, pod);
       return null;
     }
@@ -240,6 +242,7 @@ export function createKubelet(
     const allocatable = { ...registration.node()?.status?.allocatable, ...Object.fromEntries(pluggedIn) as ResourceList };
     return runtimeRejection(runtimeOf(nodeInfo), pod, namespace?.metadata.labels)
       ?? featureRejection(services.self.kubelet?.features, pod)
+      ?? gpuRejection(pod, devices.gpus(), namespace?.metadata.labels)
       ?? appArmorRejection(pod, services.self.kubelet?.appArmor === true)
       ?? pressureRejection(pod, evictions.active())
       ?? rejection(pod, others, { ...capacity, allocatable, labels: registration.labels() });

@@ -14,10 +14,12 @@ import { memoryBudgetKey } from '../../../cluster/state/capacity.ts';
 import { get } from '../../../cluster/state/query.ts';
 import { withRestoredSettings } from '../../../cluster/state/backups/restore.ts';
 import type { Op } from '../../../cluster/state/types.ts';
-import { sameContent } from '../../../cluster/canonical.ts';
+import { canonicalText, sameContent } from '../../../cluster/canonical.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices, SubmitOutcome } from '../../core/services.ts';
 import { runtimeLabel, runtimeOf } from '../pod/runtime-fit.ts';
+import { nodeGpusAnnotation } from '../../../cluster/objects/records/nodes/gpus.ts';
+import type { NodeGpus } from '../../../cluster/objects/records/nodes/gpus.ts';
 import { pausedAnnotation } from '../../../cluster/objects/records/nodes/node-pause.ts';
 import { controlPlaneLabel, isWorkerNode, workerLabel } from '../../../cluster/objects/records/nodes/workers.ts';
 import type { DeviceInventory } from '../../../cluster/ports/devices.ts';
@@ -43,6 +45,7 @@ const peerIdKey = 'shoal.dev/peer-id';
 
 export function createRegistration(
   services: PeerServices, conditions: () => readonly Condition[] = () => [], devices: () => DeviceInventory = () => ({}),
+  gpus: () => NodeGpus | undefined = () => undefined,
 ): Registration {
   const { self } = services;
   const key = keyOf(resources.nodes, { metadata: { name: self.name } });
@@ -56,7 +59,7 @@ export function createRegistration(
   function check(): void {
     timer = null;
     if (!started || stopped || left || writing) return;
-    const op = registrationOp(services, stored(), conditions(), devices());
+    const op = registrationOp(services, stored(), conditions(), gpus(), devices());
     registered ||= op === null;
     if (op === null) return;
     writing = true;
@@ -82,7 +85,7 @@ export function createRegistration(
       if (deleted && registered) left = true;
       else if (timer === null) check();
     },
-    done: () => registrationOp(services, stored(), conditions(), devices()) === null,
+    done: () => registrationOp(services, stored(), conditions(), gpus(), devices()) === null,
     node: stored,
     labels: () => ({ ...ownLabels(services), ...stored()?.metadata.labels }),
     stop() {
@@ -93,8 +96,11 @@ export function createRegistration(
 }
 
 /** What brings the Node object in line; null: nothing has to change. */
-function registrationOp(services: PeerServices, stored: Node | null, own: readonly Condition[], devices: DeviceInventory): Op | null {
-  const labels = { ...roleLabels(services, stored), ...ownLabels(services) }, annotations = ownAnnotations(services);
+function registrationOp(
+  services: PeerServices, stored: Node | null, own: readonly Condition[], gpus: NodeGpus | undefined, devices: DeviceInventory,
+): Op | null {
+  const labels = { ...roleLabels(services, stored), ...ownLabels(services) };
+  const annotations = { ...ownAnnotations(services), ...gpus && { [nodeGpusAnnotation]: canonicalText(gpus) } };
   let conditions = stored?.status?.conditions;
   for (const condition of own) {
     const now = rfc3339(services.wallMs());

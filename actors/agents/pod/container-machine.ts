@@ -10,12 +10,15 @@
 import { and, assertEvent, assign, cancel, forwardTo, not, or, raise, setup } from 'xstate';
 import { healthRestartLimits } from '../../../cluster/limits/health-restarts.ts';
 import { kubeletLimits } from '../../../cluster/limits/kubelet.ts';
+import { isUnrouted } from '../../../cluster/objects/records/projects/drains.ts';
 import { clearsBackoff, retryDelayMs } from './backoff.ts';
 import { failingCheckText, hasHealthCheck } from './check-report.ts';
 import * as container from './container-context.ts';
 import type { ContainerContext, ContainerInput, StopOrder } from './container-context.ts';
 import { searchForDatabases } from './database-search.ts';
 import type { SearchEvent } from './database-search.ts';
+import { awaitClosedConnections } from './drain.ts';
+import type { DrainEvent } from './drain.ts';
 import { runHandler } from './handler.ts';
 import type { HandlerEvent } from './handler.ts';
 import { launchMachine } from './launch-machine.ts';
@@ -33,6 +36,7 @@ export type ContainerEvent =
   | ({ readonly type: 'stop' } & StopOrder)
   | { readonly type: 'facts.changed' | 'runtime.up' | 'grace.expired' }
   | CallEvent
+  | DrainEvent
   | HandlerEvent
   | ProbeEvent
   | SearchEvent;
@@ -51,6 +55,18 @@ const hook = (name: 'postStart' | 'preStop') => ({
   input: ({ context }: Args) => container.hookInput(context, name),
 });
 
+/** The substates of a pause for the pod's clients, which ends early with `connections.closed`. */
+const drain = <const Guard>(guard: Guard) =>
+  ({
+    initial: 'routed',
+    states: {
+      routed: { always: { guard, target: 'unrouted' } },
+      unrouted: { invoke: { src: 'awaitClosedConnections', input: ({ context }: Args) => context } },
+    },
+  }) as const;
+
+const afterHandover = [{ guard: 'needsPreStop', target: 'preStop' }, { target: 'awaitingTurn' }] as const;
+
 const launchEvents = {
   stop: { actions: ['acceptStop', 'tellLaunch'] },
   'facts.changed': { actions: 'tellLaunch' },
@@ -59,7 +75,7 @@ const launchEvents = {
 
 export const containerMachine = setup({
   types: { context: {} as ContainerContext, input: {} as ContainerInput, events: {} as ContainerEvent },
-  actors: { launchMachine, probeMachine, runHandler, runtimeCall, searchForDatabases },
+  actors: { awaitClosedConnections, launchMachine, probeMachine, runHandler, runtimeCall, searchForDatabases },
   guards: {
     isWanted: ({ context }) => context.wanted,
     mustStop: ({ context }) => context.stop !== null,
@@ -91,6 +107,9 @@ export const containerMachine = setup({
     isRestartOrdered: ({ context }) => container.mustRestartForHealth(context),
     isHandingOver: ({ context }) => handoverPauseMs(context.deps) > 0,
     needsPreStop: ({ context }) => container.needsPreStop(context),
+    isUnrouted: ({ context }) => isUnrouted(context.deps.facts.pod),
+    sleepsUnrouted: ({ context }) =>
+      isUnrouted(context.deps.facts.pod) && container.specOf(context).lifecycle?.preStop?.sleep !== undefined,
     isItsTurn: ({ context }) => context.stop?.waitsForTurn !== true,
     shortensGrace: ({ context, event }) => event.type === 'stop' && event.killAtMs < (context.stop?.killAtMs ?? 0),
   },
@@ -268,13 +287,15 @@ export const containerMachine = setup({
                       ],
                     },
                     handingOver: {
-                      after: {
-                        handoverPause: [{ guard: 'needsPreStop', target: 'preStop' }, { target: 'awaitingTurn' }],
-                      },
+                      ...drain('isUnrouted'),
+                      after: { handoverPause: afterHandover },
+                      on: { 'connections.closed': afterHandover },
                     },
                     preStop: {
+                      ...drain('sleepsUnrouted'),
                       invoke: hook('preStop'),
                       on: {
+                        'connections.closed': 'awaitingTurn',
                         'handler.success': 'awaitingTurn',
                         'handler.*': {
                           target: 'awaitingTurn',

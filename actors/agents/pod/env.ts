@@ -12,6 +12,7 @@ import type { Lookup } from './context.ts';
 import { resourceValue } from '../../../cluster/objects/kinds/resource-value.ts';
 import { withPodLimits } from '../../../cluster/objects/kinds/pod-resources.ts';
 import { ownValue } from '../../../cluster/objects/values/json.ts';
+import { withTemplatesFilled } from '../../../cluster/objects/records/projects/swarm-templates.ts';
 
 export interface EnvPlace {
   readonly pod: Pod;
@@ -37,6 +38,7 @@ export function containerEnv(container: Container, place: EnvPlace): EnvResult {
   const own = new Map<string, string>();
   const failed = addFromSources(own, container, place) ?? addOwn(own, container, place, services);
   if (failed !== null) return { ok: false, message: failed };
+  for (const [name, value] of own) own.set(name, withTemplatesFilled(value, place.pod));
   for (const [name, value] of services) if (!own.has(name)) own.set(name, value);
   for (const [name, value] of own) {
     if (value.includes('\0')) return { ok: false, message: unfitValue(name, 'contains a NUL byte') };

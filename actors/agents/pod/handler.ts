@@ -5,13 +5,13 @@ import type { EventObject } from 'xstate';
 import { probeLimits } from '../../../cluster/limits/probes.ts';
 import type { Handler } from '../../../cluster/objects/lifecycle-types.ts';
 import { readyPortsOf } from '../../../cluster/objects/records/projects/compose-annotations.ts';
+import { hasWatchedDrain } from '../../../cluster/objects/records/projects/drains.ts';
 import {
   refersToHidden,
   withHiddenValues,
   withoutHiddenValues,
 } from '../../../cluster/objects/records/projects/hidden-values.ts';
 import type { HiddenVariables } from '../../../cluster/objects/records/projects/hidden-values.ts';
-import { composeServiceOf } from '../../../cluster/objects/records/projects/project-runs.ts';
 import type { Container } from '../../../cluster/objects/types.ts';
 import type { ProbeAction, ProbeResult } from '../../../cluster/ports/probes.ts';
 import { containerNamed, currentSandbox, newest } from './context.ts';
@@ -96,12 +96,11 @@ export const runHandler = fromCallback<EventObject, HandlerInput>(({ input, send
 
 /**
  * Whether this hook is the preStop sleep that `shoal deploy` adds for in-flight requests, in a container that declares
- * no port. That sleep is skipped if the pod has no listening socket. False for pods whose sockets can't be checked:
- * those on the host network, or with a RuntimeClass such as gVisor.
+ * no port. That sleep is skipped if the pod has no listening socket.
  */
 function isDrain({ deps: { facts }, name, isPreStop }: HandlerInput): boolean {
   const { pod } = facts;
-  if (composeServiceOf(pod) === undefined || pod.spec.hostNetwork === true || pod.spec.runtimeClassName) return false;
+  if (!hasWatchedDrain(pod)) return false;
   const { ports = [] } = containerNamed(pod, name);
   return isPreStop === true && ports.length === 0;
 }

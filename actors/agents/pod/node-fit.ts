@@ -1,17 +1,20 @@
 // Whether a node could ever run a pod, whatever else runs there. DaemonSets, volumes and `shoal deploy` ask this,
 // since they choose nodes without the scheduler.
 
+import { gpuLackFor } from '../../../cluster/objects/records/nodes/gpu-fit.ts';
+import type { GpuPod } from '../../../cluster/objects/kinds/gpu-requests.ts';
 import { matchesNodeAffinity } from '../../../cluster/objects/kinds/node-affinity.ts';
 import { othersOf, requestOf } from '../../../cluster/objects/kinds/requests.ts';
 import { tolerates } from '../../../cluster/objects/kinds/taints.ts';
 import { cpuMilli, memoryBytes } from '../../../cluster/objects/quantity.ts';
-import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import type { Node, Taint } from '../../../cluster/objects/types.ts';
 import { featureMismatch, featuresOfNode, runtimeMismatch, runtimeOf } from './runtime-fit.ts';
+import { gpusOn } from '../../../cluster/objects/records/nodes/gpus.ts';
 import { isWitnessNode } from '../../../cluster/objects/records/nodes/witness.ts';
 import { memoize } from '../../../cluster/memoize.ts';
 
 /** A pod or a template. Its `nodeName` is ignored, so a running pod stands for its replacement. */
-type PodLike = Pick<Pod, 'spec'>;
+type PodLike = GpuPod;
 type Labels = Readonly<Record<string, string>>;
 
 export interface Misfit {
@@ -89,6 +92,13 @@ export const rulesByFilter: Readonly<Record<string, Rule | null>> = {
       const runtime = runtimeOf(node.status?.nodeInfo);
       const mismatch = runtimeMismatch(runtime, pod, namespaceLabels) ?? featureMismatch(featuresOfNode(node), pod);
       return mismatch === null ? [] : [{ why: `uses the ${runtime} runtime, which ${mismatch}` }];
+    },
+  },
+  NodeGpus: {
+    reads: gpusOn,
+    misfits(pod, node) {
+      const lack = gpuLackFor(pod, node);
+      return lack === null ? [] : [{ why: `has ${lack.what}`, isPassing: lack.isPassing }];
     },
   },
   NodeName: null,

@@ -71,6 +71,7 @@ export const probeMachine = setup({
     hasPassed: ({ context }) => context.successes === (context.probe.successThreshold || 1),
     keepsPassing: ({ context }) => context.successes > (context.probe.successThreshold || 1),
     isEarly: ({ context }) => context.probedAtMs < context.earlyUntilMs,
+    isQuick: ({ context }) => isQuick(context),
     isSettingUp: ({ context }) => isSettingUp(context),
     hasFailed: ({ context }) => context.failures === (context.probe.failureThreshold || 3),
   },
@@ -143,6 +144,7 @@ export const probeMachine = setup({
         'handler.success': { target: 'judging', actions: ['record', 'countSuccess', 'reportWarning'] },
         'handler.failure': [
           { guard: 'isEarly', target: 'delayed' },
+          { guard: 'isQuick', target: 'waiting' },
           { guard: 'isSettingUp', target: 'waiting', actions: ['record', 'warn'] },
           { target: 'judging', actions: ['record', 'countFailure', 'warn'] },
         ],
@@ -205,6 +207,17 @@ function frequentUntilMs(input: ProbeInput): number {
   return deps.time().nowMs - ageMs(input) + probeLimits.deployedStartMs;
 }
 
+/** The age of a deployed container at its last readiness probe. Infinite for any other probe. */
+const deployedAgeMs = ({ probedAtMs, frequentUntilMs: untilMs }: ProbeContext): number =>
+  probedAtMs - (untilMs - probeLimits.deployedStartMs);
+
+/** Whether a deployed server has only just started. Unlike a health check's command, trying its port costs nothing. */
+const isQuick = (context: ProbeContext): boolean =>
+  context.probe.tcpSocket !== undefined &&
+  !context.isPassing &&
+  !context.hasSucceeded &&
+  deployedAgeMs(context) < probeLimits.quickStartMs;
+
 const restOfPeriodMs = (context: ProbeContext): number =>
   Math.max(0, context.probedAtMs + periodMs(context) - context.deps.time().nowMs);
 
@@ -214,6 +227,8 @@ function periodMs(context: ProbeContext): number {
   const { eager, failures } = context;
   const fullMs = configuredPeriodMs(context);
   const shortMs = probeLimits.firstReadinessIntervalMs;
+  if (isQuick(context))
+    return Math.max(probeLimits.quickIntervalMsMin, (shortMs * deployedAgeMs(context)) / probeLimits.quickStartMs);
   if (!context.isPassing && context.probedAtMs < context.frequentUntilMs) return shortMs;
   return eager && failures > 0 && failures * shortMs <= fullMs ? shortMs : fullMs;
 }

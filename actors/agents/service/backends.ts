@@ -1,9 +1,13 @@
 // Chooses the endpoints of a Service port that this node sends new connections to.
 
+import type { ObjectKey } from '../../../cluster/ids.ts';
+import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { isMarked, unreadyFallbackAnnotation } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import { isIpv4 } from '../../../cluster/objects/values/ipv4.ts';
 import type { EndpointSlice, Service, ServicePort } from '../../../cluster/objects/types.ts';
 import type { Backend } from '../../../cluster/ports/traffic.ts';
+import { createSubset } from '../../../cluster/state/grouping.ts';
+import type { State } from '../../../cluster/state/state.ts';
 
 /** An endpoint that may get connections. */
 export interface Candidate {
@@ -24,10 +28,19 @@ export function candidatesOf(
 ): readonly Candidate[] {
   const serving = endpointsOf(port, slices, false);
   // Two services whose health checks need each other would otherwise never become ready.
-  return serving.length === 0 && service !== undefined && isMarked(service, unreadyFallbackAnnotation)
+  return serving.length === 0 && service !== undefined && fallsBack(service)
     ? endpointsOf(port, slices, true)
     : serving;
 }
+
+const fallsBack = (service: Service): boolean => isMarked(service, unreadyFallbackAnnotation);
+const fallbackServices = createSubset<Service>(resources.services, fallsBack);
+
+/** The Services that may use unready endpoints. Only their routes depend on which nodes the leader hears. */
+export const fallbackServiceKeys = (state: State): ObjectKey[] =>
+  fallbackServices(state)
+    .values()
+    .map((service) => keyOf(resources.services, service));
 
 function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[], withUnready: boolean): readonly Candidate[] {
   const found = new Map<string, Candidate>();

@@ -30,6 +30,8 @@ export interface ServiceActor {
   stop(): void;
 }
 
+type Drawn = (routes: readonly Route[]) => void;
+
 type ServiceActorEvent =
   { readonly type: 'changed'; readonly keys: readonly string[] } | { readonly type: 'all' };
 
@@ -41,10 +43,11 @@ interface ServiceActorContext {
   restsUntilMs: number;
 }
 
+/** `drawn` gets the routes after each look at the state, whether or not they have changed. */
 export function createServiceActor(
-  services: PeerServices, viewpoint: ViewpointTracker = trackViewpoint(services),
+  services: PeerServices, viewpoint: ViewpointTracker = trackViewpoint(services), drawn?: Drawn,
 ): ServiceActor {
-  const actor = startRoot(routesMachine(createTable(services, viewpoint), () => services.nowMs()), {
+  const actor = startRoot(routesMachine(createTable(services, viewpoint, drawn), () => services.nowMs()), {
     id: 'service-routes',
     clock: services.clock,
   });
@@ -98,7 +101,7 @@ interface Table {
   redraw(keys: readonly string[] | null): number;
 }
 
-function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table {
+function createTable(services: PeerServices, viewpoint: ViewpointTracker, drawn?: Drawn): Table {
   let byService = new Map<string, readonly Route[]>();
   /** Null after a Service came or went. */
   let order: readonly string[] | null = null;
@@ -133,10 +136,12 @@ function createTable(services: PeerServices, viewpoint: ViewpointTracker): Table
       order ??= [...byService.keys()].sort();
       const all = order.flatMap((key) => byService.get(key) ?? []);
       const pauseMs = Math.floor(looked.length / 2 + all.length / 20);
-      if (sameContent(all, shown)) return pauseMs;
-      shown = all;
-      services.traffic(all);
-      services.trace('service', 'routes', { routes: all.length });
+      if (!sameContent(all, shown)) {
+        shown = all;
+        services.traffic(all);
+        services.trace('service', 'routes', { routes: all.length });
+      }
+      drawn?.(all);
       return pauseMs;
     },
   };

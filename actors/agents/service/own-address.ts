@@ -12,7 +12,7 @@ import {
   grantedClaims,
   loadBalancerCondition,
   mayServeBalancers,
-  nameOfPort,
+  portNamesOf,
 } from '../../../cluster/objects/network/service-claims.ts';
 import type { Claim } from '../../../cluster/objects/network/service-claims.ts';
 import type { Endpoint, EndpointSlice, Node, Service } from '../../../cluster/objects/types.ts';
@@ -36,7 +36,7 @@ export function unlistedClaims(
   const model = granted.find(({ ip }) => nodeWithAddress(state, ip) !== undefined);
   if (model === undefined || !canPassOn(service, slices, node)) return [];
   const used = portsOfNode(node, networkAccessOf(state));
-  if ((service.spec.ports ?? []).some((port) => used.has(nameOfPort(port)))) return [];
+  if (portNamesOf(service).some((port) => used.has(port))) return [];
   return granted.filter(({ ip }) => ip === model.ip).map(({ port }) => ({ ip: address, port }));
 }
 

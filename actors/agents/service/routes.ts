@@ -5,6 +5,7 @@
 // equal routes. Where no endpoint is ready, those that still serve while they end get the connections.
 
 import { isIngressService } from '../../../cluster/objects/network/ingress.ts';
+import { usesKeptTransport } from '../../../cluster/objects/network/kept-connections.ts';
 import { isIpv4, parseSubnet } from '../../../cluster/objects/values/ipv4.ts';
 import { headlessLabel } from '../../../cluster/objects/objects.ts';
 import { allPortsAnnotation, handoverAnnotation, localFallbackAnnotation, sourceRangesOf } from '../../../cluster/objects/network/service-annotations.ts';
@@ -22,6 +23,7 @@ import type { Candidate, Preference } from './backends.ts';
 import { accessTo } from './clients.ts';
 import { unlistedClaims } from './own-address.ts';
 import type { Viewpoint } from './viewpoint.ts';
+import { lastPortOf } from '../../../cluster/objects/network/port-ranges.ts';
 
 /** Whatever its value, this label leaves the Service to another proxy. */
 const otherProxyLabel = 'service.kubernetes.io/service-proxy-name';
@@ -95,16 +97,20 @@ function routeOf(service: Service, port: ServicePort, candidates: readonly Candi
   const fallsBack = isIngressService(service) || service.metadata.annotations?.[localFallbackAnnotation] === 'true';
   const external = spec.externalTrafficPolicy === 'Local' && (!fallsBack || own.some(isReady));
   const addresses = externalAddresses(service, port, unlisted);
+  const lastPort = lastPortOf(service, nameOfPort(port));
   const affinitySeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
   const handover = candidates.some(isReady) ? undefined : service.metadata.annotations?.[handoverAnnotation];
   return {
     name: `${namespace}/${name}:${portLabel(port)}`, protocol: port.protocol ?? 'TCP',
-    clusterIP: clusterIP === 'None' ? '' : clusterIP, port: port.port, nodePort: port.nodePort ?? 0,
+    clusterIP: clusterIP === 'None' ? '' : clusterIP, port: port.port,
+    // A range keeps each connection's port, so a node port would lead to that port of the pod, which isn't published.
+    ...lastPort === undefined ? { nodePort: port.nodePort ?? 0 } : { nodePort: 0, lastPort },
     backends: choose(candidates, preferences(service, from)),
     ...internal || external ? { local: { internal, external, backends: choose(own, [isReady]) } } : {},
     ...addresses.length > 0 ? { externalAddresses: addresses } : {},
     ...accessTo(service, port),
     ...handover === undefined ? {} : { handover },
+    ...usesKeptTransport(service) && { isKept: true },
     ...affinitySeconds === undefined ? {} : { affinitySeconds },
     ...service.metadata.annotations?.[allPortsAnnotation] === 'true' && port === spec.ports?.[0] ? { allPorts: true } : {},
     ...healthCheckNodePort > 0

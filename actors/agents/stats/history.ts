@@ -144,7 +144,8 @@ function addContainers(add: Add, pods: readonly PodContext[], before: Counts, no
       const beforeUs = earlier.get(fact.id) ?? (fact.startedAtMs >= before.wallMs ? 0 : counted.cpuUs);
       add(pod.metadata.namespace, series, {
         cpuMs: msBetween(beforeUs, counted.cpuUs),
-        memoryBytes: counted.memoryBytes,
+        // Without page cache, like the peak that the status and the project's table give.
+        memoryBytes: counted.heldBytes ?? counted.memoryBytes,
         memoryLimitBytes: fact.resources?.memoryLimitBytes || undefined,
         restarts: 0,
       });

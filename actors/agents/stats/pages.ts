@@ -12,11 +12,13 @@ import type { DiskMeterParts } from '../pressure/measure.ts';
 import type { PodUse } from '../pressure/victims.ts';
 import { cadvisorMetrics } from './cadvisor.ts';
 import { configurationOf } from './configuration.ts';
+import { gpuMetrics, measureGpus } from './gpus.ts';
 import { probeMetrics } from './probes.ts';
 import { resourceMetrics } from './resource.ts';
 import { podStats } from './snapshot.ts';
 import type { Snapshot } from './snapshot.ts';
 import { summaryOf } from './summary.ts';
+import { gpuUsePage } from '../../../cluster/protocol/gpu-use.ts';
 import { historyPagePrefix } from '../../../cluster/protocol/usage-history.ts';
 import { historyPage } from './history.ts';
 
@@ -92,7 +94,13 @@ export function createStatsPages(services: PeerServices, parts: StatsParts): Sta
     if (path.startsWith(historyPagePrefix)) return historyPage(services, path, done);
     switch (path) {
       case '/metrics/cadvisor':
-        return fromSnapshot(done, (snapshot) => metricsText(cadvisorMetrics(snapshot)));
+        return measureGpus(services, pods, (use, cards) =>
+          fromSnapshot(done, (snapshot) =>
+            metricsText([...cadvisorMetrics(snapshot), ...gpuMetrics(use, cards, pods())]),
+          ),
+        );
+      case gpuUsePage:
+        return measureGpus(services, pods, (use) => done(200, JSON.stringify(use)));
       case '/metrics/resource':
         return fromSnapshot(done, (snapshot) => metricsText(resourceMetrics(snapshot)));
       case '/configz':

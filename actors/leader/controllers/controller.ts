@@ -35,6 +35,7 @@ import { contain } from '../../core/supervisor.ts';
 import { createWriter, refusalOf } from '../../core/writer.ts';
 import { createKeyFinder, retryMs } from './keys.ts';
 import type { KeyFinder } from './keys.ts';
+import { createPutOff } from './put-off.ts';
 import { add, createQueue, done, hasReady, hasRoom, nextDueMs, pause, readyKeys, take } from './queue.ts';
 import type { WorkQueue } from './queue.ts';
 import { createCulprits } from './culprits.ts';
@@ -70,7 +71,7 @@ const callsOf = ({ denied }: Step): readonly Callout[] =>
 
 export interface Reconciliation {
   readonly steps: readonly Step[];
-  /** Look again after this, though nothing changed. Only heeded where there was nothing to write. */
+  /** Look again after this, though nothing changed. Only heeded where nothing is written. */
   readonly requeueAfterMs?: number;
   /** As in `ControllerDefinition`, for this reconciliation alone. */
   readonly isPaced?: boolean;
@@ -93,6 +94,8 @@ export interface ReconcileContext {
   readonly asked?: boolean;
   /** Queues this key again. For a later callback that brings something which is not in the state. */
   wake?(): void;
+  /** The leader has a backlog. */
+  readonly isBacklogged?: boolean;
   /** For a key that serves many objects. */
   readonly each?: PerObject;
 }
@@ -142,7 +145,6 @@ export interface QueueFigures {
 }
 
 export const nothing: Reconciliation = { steps: [] };
-const later: Reconciliation = { steps: [], requeueAfterMs: limits.backlogMemoryMs };
 
 type ControllerEvent =
   | { readonly type: 'keys'; readonly keys: readonly string[] }
@@ -359,18 +361,19 @@ function createWorker(
     return definition.reconcile(services.state(), key, {
       nowWallMs, newUid: uid, suffix: nextSuffix, refusal: context.refusals[key] ?? null,
       ...callouts === undefined || answers === undefined ? {} : { answers }, asked: thinking.rounds > 0,
-      wake: () => send({ type: 'keys', keys: [key] }), each: culprits,
+      wake: () => send({ type: 'keys', keys: [key] }), each: culprits, isBacklogged: services.isBacklogged?.() === true,
     });
   }
 
-  /** Since when each key's steps have been put off. */
-  const putOffAtMs = new Map<string, number>();
+  const putOff = createPutOff(services, (keys) => send({ type: 'keys', keys }));
 
-  function isPutOff(key: string): boolean {
-    if (services.isBacklogged?.() !== true) return false;
-    const sinceMs = putOffAtMs.get(key) ?? services.nowMs();
-    putOffAtMs.set(key, sinceMs);
-    return services.nowMs() - sinceMs < limits.putOffMsMax;
+  /** The plan without the steps that have to wait. */
+  function planNow(context: ControllerContext, key: string, thinking: Thinking): Reconciliation {
+    if (definition.canWait === true) return putOff.holds(key) ? nothing : plan(context, key, thinking);
+    const planned = plan(context, key, thinking);
+    if (planned.canWait === true && planned.steps.length > 0) return putOff.holds(key) ? { ...planned, steps: [] } : planned;
+    putOff.forget(key);
+    return planned;
   }
 
   function pauseAfter(visits: number): number {
@@ -388,7 +391,7 @@ function createWorker(
     const visitedBefore = objectsVisited();
     let planned: Reconciliation;
     try {
-      planned = definition.canWait === true && isPutOff(key) ? later : plan(context, key, thinking);
+      planned = planNow(context, key, thinking);
     } catch (error) {
       thinkings.delete(key);
       done(context.queue, key, { result: 'failed', requeueAfterMs: null, ...threw(key, error) }, services.nowMs());
@@ -396,8 +399,6 @@ function createWorker(
     }
     const pauseMs = (planned.isPaced ?? definition.isPaced) === true ? pauseAfter(objectsVisited() - visitedBefore) : 0;
     if (pauseMs > 0) pause(context.queue, key, services.nowMs(), pauseMs);
-    if (planned.canWait === true && planned.steps.length > 0 && isPutOff(key)) planned = later;
-    else if (planned !== later) putOffAtMs.delete(key);
     const { notes = [] } = planned;
     const steps = planned.steps.filter(({ about }) => about === undefined || !culprits.isResting(about));
     const waits = [planned.requeueAfterMs ?? null, restMs, culprits.waitMs()].filter((ms) => ms !== null);
@@ -495,6 +496,7 @@ function createWorker(
     stop() {
       for (const { id } of thinkings.values()) callouts?.close(id);
       thinkings.clear();
+      putOff.stop();
       writer.stop();
     },
   };

@@ -94,7 +94,16 @@ function written(
   budget: PodDisruptionBudget, status: BudgetStatus, notes: readonly Note[],
 ): Reconciliation | null {
   if (sameContent(budget.status ?? {}, status)) return null;
-  return { steps: [{ ops: [updateOp(budgets, budget, { ...budget, status })], notes }] };
+  const canWait = budget.status !== undefined && isNoStricter(budget.status, status);
+  return { steps: [{ ops: [updateOp(budgets, budget, { ...budget, status })], notes }], canWait };
+}
+
+/** Whether the new status allows every eviction that the old one does, and no eviction under way depends on it. */
+function isNoStricter(old: BudgetStatus, next: BudgetStatus): boolean {
+  const isMet = ({ currentHealthy, desiredHealthy }: BudgetStatus): boolean => currentHealthy >= desiredHealthy;
+  if (old.observedGeneration !== next.observedGeneration || old.desiredHealthy !== next.desiredHealthy) return false;
+  if (old.disruptedPods !== undefined || (isMet(old) && !isMet(next))) return false;
+  return next.disruptionsAllowed >= old.disruptionsAllowed;
 }
 
 /** Nobody may go; the numbers are those of the last count. */

@@ -60,8 +60,10 @@ function concerned(state: State, { type, key, object, previous }: Change): reado
 /** True for most updates, such as those of a pod's status, which leave nothing to collect. */
 function staysOwned(state: State, object: KubeObject, previous: KubeObject | null): boolean {
   const owners = object.metadata.ownerReferences;
-  return !isMarked(object) && sameContent(owners, previous?.metadata.ownerReferences)
-    && (owners ?? []).every((owner) => standing(state, owner, object) === 'solid');
+  if (!sameContent(owners, previous?.metadata.ownerReferences)) return false;
+  // Without finalizers, a marked object waits only for its grace period, and its owners for its removal.
+  if (isMarked(object)) return [object, previous].every((each) => (each?.metadata.finalizers?.length ?? 0) === 0);
+  return (owners ?? []).every((owner) => standing(state, owner, object) === 'solid');
 }
 
 export function ownerKey(state: State, reference: OwnerReference, dependent: KubeObject): ObjectKey | null {

@@ -51,7 +51,10 @@ export function withAwaitedTurn(state: State, set: ReplicaSet, pod: Pod): Pod {
   const key = controllerOf(set)?.kind === 'Deployment' ? deploymentKeyOf(pod) : null;
   if (key === null || loneDeploymentAt(state, key) === null) return pod;
   const annotations = { ...pod.metadata.annotations, [awaitsTurnAnnotation]: 'true' };
-  return { ...pod, metadata: { ...pod.metadata, annotations } };
+  // Without a grace period, a deleted pod would be gone before its container has stopped, and so give up its turn.
+  const spec =
+    pod.spec.terminationGracePeriodSeconds === 0 ? { ...pod.spec, terminationGracePeriodSeconds: 1 } : pod.spec;
+  return { ...pod, metadata: { ...pod.metadata, annotations }, spec };
 }
 
 function reconcile(state: State, key: ObjectKey): Reconciliation {

@@ -20,9 +20,10 @@ import {
 import type { Amounts } from '../../../cluster/objects/quota/amounts.ts';
 import { fits, givesBack, scopesOf } from '../../../cluster/objects/quota/ledger.ts';
 import type { ResourceQuota } from '../../../cluster/objects/quota/ledger.ts';
+import { usesAlike } from '../../../cluster/objects/quota/pods.ts';
 import { countedBy, isCounted, usageOf } from '../../../cluster/objects/quota/usage.ts';
 import type { Quantity } from '../../../cluster/objects/quantity.ts';
-import type { KubeObject } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { quotasIn } from '../../../cluster/state/quota.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -62,6 +63,7 @@ function toCount(state: State, { key, type, object, previous }: Change): readonl
   if (resource !== resources.pods || previous === null) return [];
   const now = type === 'DELETED' ? null : object;
   if (givesBack({ resource, before: previous, now })) return [];
+  if (now !== null && usesAlike(previous as Pod, now as Pod)) return [];
   if (now !== null && usageOf(resource, now).text === usageOf(resource, previous).text) return [];
   return quotasIn(state, namespace)
     .filter((quota) => Object.keys(quota.status?.hard ?? {}).some((name) => isCounted(resource, name)))

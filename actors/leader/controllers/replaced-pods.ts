@@ -48,6 +48,14 @@ export function settleReplaced(
   return deletions(set, leaving, context);
 }
 
+/** When to look at the replaced ones among these pods again. 0 if there are none. */
+export function recheckMsFor(pods: readonly Pod[], { isBacklogged }: ReconcileContext): number {
+  const replaced = pods.filter(isReplaced);
+  if (replaced.length === 0) return 0;
+  const canWait = isBacklogged === true && !replaced.some(isReady);
+  return canWait ? failoverLimits.replacedBacklogRecheckMs : failoverLimits.replacedRecheckMs;
+}
+
 /** A kubelet may report before its node's taint is removed, and the pod would then be marked again. */
 function isBack(state: State, pod: Pod): boolean {
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));

@@ -4,18 +4,18 @@
 // What always holds: pods are made or deleted before the status is counted again, and a burst is bounded by
 // `replicaSetBurstMax`; pods that are over or on their way out do not count as replicas.
 
-import { asOperatorsSeeIt, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
-import { splitKey } from '../../../cluster/ids.ts';
+import { asOperatorsSeeIt, conditionOf, isReady, withCondition } from '../../../cluster/objects/conditions.ts';
+import { objectKey, splitKey } from '../../../cluster/ids.ts';
+import { hasStrayDatabase } from '../../../cluster/objects/records/projects/stray-databases.ts';
 import type { ObjectKey } from '../../../cluster/ids.ts';
 import { controllerUser } from '../../../cluster/api/admission/own.ts';
 import { controllerOf, keyOf, resources, updateOp } from '../../../cluster/objects/objects.ts';
 import { isReplaced, wasLostWhileReady, withFastFailover } from '../../../cluster/objects/records/applications/outages.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
-import type { Condition, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
+import type { Condition, Deployment, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
 import { limits } from '../../../cluster/limits.ts';
-import { failoverLimits } from '../../../cluster/limits/failover.ts';
 import { withSingleReplicaMark } from '../../../cluster/state/volumes/exclusive-claims.ts';
 import { claimable, get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
@@ -29,7 +29,7 @@ import { creations, deletions } from './pod-creation.ts';
 import type { Creation } from './pod-creation.ts';
 import { availableInMs, deletionOrder, isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { podFromTemplate } from './pod-template.ts';
-import { settleReplaced } from './replaced-pods.ts';
+import { recheckMsFor, settleReplaced } from './replaced-pods.ts';
 import { rejectionWaitMs, withLeakKeptInPlace } from './replacement.ts';
 import { keysOfAll } from './steps.ts';
 import { isFinished } from '../../../cluster/objects/records/projects/compose-annotations.ts';
@@ -90,11 +90,20 @@ export function reconcileReplicaSet(state: State, key: string, context: Reconcil
   if (!sameContent(set.status ?? {}, status)) {
     steps.push({ ops: [updateOp(resource, set, { ...set, status })] });
   }
-  if (steps.length > 0) return { steps, isPaced, canWait: isPaced && context.refusal === null };
   const waits = pods.map((pod) => availableInMs(pod, set.spec.minReadySeconds ?? 0, context.nowWallMs) ?? 0)
-    .concat(backoffMs, surges, pods.length < claimed.own.length ? failoverLimits.replacedRecheckMs : 0)
+    .concat(backoffMs, surges, recheckMsFor(claimed.own, context))
     .filter((ms) => ms > 0);
-  return waits.length === 0 ? nothing : { steps: [], requeueAfterMs: waits.reduce((a, b) => Math.min(a, b)) };
+  const again = waits.length === 0 ? {} : { requeueAfterMs: waits.reduce((a, b) => Math.min(a, b)) };
+  return { steps, isPaced, canWait: isPaced && context.refusal === null && !isRollingOut(state, set), ...again };
+}
+
+/** Whether the set's Deployment needs its status for the next step of a rollout, or to meet that rollout's deadline. */
+function isRollingOut(state: State, set: ReplicaSet): boolean {
+  const owner = controllerOf(set);
+  if (owner?.kind !== 'Deployment') return false;
+  const deployment = get<Deployment>(state, objectKey(resources.deployments, set.metadata.namespace ?? '', owner.name));
+  const progress = conditionOf(deployment?.status?.conditions, 'Progressing');
+  return progress?.status === 'True' && progress.reason !== 'NewReplicaSetAvailable';
 }
 
 export const finishedPodsOf = (set: ReplicaSet, pods: readonly Pod[]): readonly Pod[] =>
@@ -108,7 +117,7 @@ export const finishedPodsOf = (set: ReplicaSet, pods: readonly Pod[]): readonly 
  */
 function firstToGo(pods: readonly Pod[], count: number, kept: number): readonly Pod[] {
   const unassigned = pods.values().filter(({ spec }) => !spec.nodeName).take(count + kept).toArray();
-  return deletionOrder(unassigned.length === count + kept ? unassigned : pods).slice(0, count);
+  return deletionOrder(unassigned.length === count + kept ? unassigned : pods, hasStrayDatabase).slice(0, count);
 }
 
 export const creationOf = (state: State, set: ReplicaSet, context: ReconcileContext): Creation => ({

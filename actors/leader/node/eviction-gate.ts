@@ -15,7 +15,9 @@ export interface EvictionGate {
 const { evictionBurst, evictionTickMs, evictionsPerTickFirst, evictionsPerTickMin, evictionsPerTickStep } =
   failoverLimits;
 
-export function createEvictionGate(services: Pick<PeerServices, 'clock' | 'nowMs' | 'isBacklogged'>): EvictionGate {
+export function createEvictionGate(
+  services: Pick<PeerServices, 'clock' | 'nowMs' | 'isBacklogged' | 'reportBacklog'>,
+): EvictionGate {
   // The pods of one workload have neighbouring keys. Evicted together, they share most of the writes that follow.
   const order = new Heap<{ readonly key: string; readonly urgency: number }>((a, b) =>
     a.urgency === b.urgency ? a.key < b.key : a.urgency > b.urgency,
@@ -30,6 +32,8 @@ export function createEvictionGate(services: Pick<PeerServices, 'clock' | 'nowMs
   function tick(): void {
     const next = services.isBacklogged?.(0) === true ? Math.floor(perTick * 0.85) : perTick + evictionsPerTickStep;
     perTick = Math.max(evictionsPerTickMin, next);
+    // The gate keeps writes from queueing up, so work that can wait would otherwise take the replacements' time.
+    services.reportBacklog?.();
     for (let count = 0; count < perTick; count++) {
       const key = order.pop()?.key;
       if (key === undefined) return;

@@ -86,7 +86,7 @@ function threatened(state: State, { type, key, object, previous }: Change): read
   if (key === timingsKey) return [...evictionController.allKeys(state)];
   if (type === 'DELETED') return [];
   if (resource === resources.pods) {
-    const node = nodeOf(state, object as Pod);
+    const node = isTerminating(object as Pod) ? null : nodeOf(state, object as Pod);
     return node !== null && noExecute(node).length > 0 ? [key] : [];
   }
   if (resource !== resources.nodes) return [];

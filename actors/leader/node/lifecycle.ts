@@ -14,6 +14,7 @@ import type { Condition, Node, Pod, Taint } from '../../../cluster/objects/types
 import { limits } from '../../../cluster/limits.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { Step, Note } from '../controllers/controller.ts';
+import { lostGlobalPodSteps } from './lost-global-pods.ts';
 import type { NodePhase } from './machine.ts';
 
 export const taintNotReady = 'node.kubernetes.io/not-ready';
@@ -172,7 +173,7 @@ export function lifecycleSteps(
       })),
     });
   }
-  return steps;
+  return readyStatus(next) === 'Unknown' ? [...steps, ...lostGlobalPodSteps(pods, nowWallMs)] : steps;
 }
 
 export function notReady(pod: Pod, nowWallMs: number): Pod {

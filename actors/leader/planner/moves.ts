@@ -9,6 +9,7 @@ import {
   predecessorOf,
 } from '../../../cluster/objects/records/applications/moves.ts';
 import { surgeAnnotation, surgesLeftMs } from '../../../cluster/objects/records/applications/surge.ts';
+import { hasStrayDatabase } from '../../../cluster/objects/records/projects/stray-databases.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import { isReplica, podsControlledBy } from '../../../cluster/state/applications/replicas.ts';
@@ -57,6 +58,7 @@ export function followMove(
 function obstacleTo(state: State, pod: Pod, successor: Pod, nowWallMs: number): string | null {
   const to = destinationOf(pod);
   const { nodeName } = successor.spec;
+  if (hasStrayDatabase(pod)) return 'the pod keeps a database outside its volumes';
   if (isStranded(successor) || (nodeName && nodeName !== to)) return `the new pod no longer fits on ${to}`;
   if (nodeName && !isOnReadyNode(state, successor)) return `${to} is not ready`;
   // Give up if the target is cordoned: a drain could evict the new pod just as the old one is deleted.

@@ -20,6 +20,7 @@ import {
 } from '../../../cluster/objects/records/applications/outages.ts';
 import { isLone } from '../../../cluster/objects/records/applications/lone-workers.ts';
 import { surgeAnnotation } from '../../../cluster/objects/records/applications/surge.ts';
+import { hasStrayDatabase } from '../../../cluster/objects/records/projects/stray-databases.ts';
 import type { Deployment, Node, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { parseTime } from '../../../cluster/objects/values/time.ts';
 import { findController, workloadOf } from '../../../cluster/state/applications/applications.ts';
@@ -112,6 +113,7 @@ function mayLeave(state: State, set: ReplicaSet, pod: Pod): boolean {
   const { annotations } = pod.metadata;
   if (!isReplaceable(pod) || annotations?.[optOutAnnotation] === 'false') return false;
   if (set.spec.template.spec.nodeName || (pod.spec.schedulerName || schedulerName) !== schedulerName) return false;
+  if (hasStrayDatabase(pod)) return false;
   const declared = set.metadata.annotations?.[localDataAnnotation] ?? annotations?.[localDataAnnotation];
   const hasData = claimNamesOf(pod).length > 0 || localDataOf(pod.spec, declared, () => undefined).length > 0;
   return !hasData && leaseTermsOf(state, pod) === null && !keepsKubernetesTimings(state, pod);

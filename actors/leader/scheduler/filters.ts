@@ -8,6 +8,7 @@ import { sameContent } from '../../../cluster/canonical.ts';
 import type { Node, Taint } from '../../../cluster/objects/types.ts';
 import { csiVolumeFilter } from './csi-volumes.ts';
 import { nodeAffinityFilter } from './node-affinity.ts';
+import { nodeGpusFilter } from './node-gpus.ts';
 import { nodeRuntimeFilter } from './node-runtime.ts';
 import { content } from './plugin.ts';
 import type { ClusterEvent, Filter } from './plugin.ts';
@@ -117,7 +118,7 @@ const lacks = (asked: number, taken: number, there: number): boolean => asked > 
 
 export const filters: readonly Filter[] = [
   nodeUnschedulable, nodeName, taintToleration, nodeAffinityFilter, nodeReady, nodeRuntimeFilter,
-  nodePorts, nodeResourcesFit,
+  nodePorts, nodeGpusFilter, nodeResourcesFit,
   volumeRestrictionsFilter,
   csiVolumeFilter,
   volumeBindingFilter,

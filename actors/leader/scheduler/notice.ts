@@ -15,6 +15,7 @@ import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Change } from '../../../cluster/state/types.ts';
 import { sameContent } from '../../../cluster/canonical.ts';
+import { gpuNeedsAnnotation } from '../../../cluster/objects/kinds/gpu-requests.ts';
 import { isEnded } from '../../../cluster/objects/kinds/pod-state.ts';
 import { isForScheduler } from './bind.ts';
 import type { ClusterEvent } from './plugin.ts';
@@ -82,7 +83,8 @@ function noticePod(
   else offerByUrgency(view, queue, key, pod);
   const before = previous as Pod | null;
   const same = before === null || (sameContent(before.spec, pod.spec)
-    && sameContent(before.metadata.labels ?? {}, pod.metadata.labels ?? {}));
+    && sameContent(before.metadata.labels ?? {}, pod.metadata.labels ?? {})
+    && before.metadata.annotations?.[gpuNeedsAnnotation] === pod.metadata.annotations?.[gpuNeedsAnnotation]);
   return same ? undefined : moveOne(queue, key, nowMs);
 }
 

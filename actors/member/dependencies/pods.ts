@@ -33,6 +33,7 @@ import {
   steadyViewOf,
   unreachableTaint,
 } from './rescheduling.ts';
+import { gpuDependency } from './gpus.ts';
 import { roomAfterWorstFailure } from './room.ts';
 import type { Refusal } from '../../leader/scheduler/promise.ts';
 import { workloads as workloadResources } from '../../../cluster/objects/kinds/workloads.ts';
@@ -285,6 +286,8 @@ export function whyItStays(state: State, pod: Pod, isTied: (pod: Pod) => boolean
       'it is tied to that node',
       'Loosen its placement, or make another node match with `kubectl label node`.',
     );
+  const gpu = gpuDependency(state, pod);
+  if (gpu !== null) return gpu;
   if (leaseTermsOf(state, pod) !== null) return null;
   if (owner.kind === 'StatefulSet')
     return chosen(

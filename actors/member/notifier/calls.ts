@@ -7,22 +7,24 @@ import type { OutboundFailure, OutboundResult } from '../../../cluster/ports.ts'
 import type { Callout } from '../../../cluster/protocol/call.ts';
 import { newThinking } from '../../core/callouts.ts';
 import type { PeerServices } from '../../core/services.ts';
+import { postOf } from './formats.ts';
+import type { Content, Post } from './formats.ts';
 
 export interface Caller {
   readonly callouts?: PeerServices['callouts'];
   newUid(): string;
 }
 
-/** Posts `body` as JSON; without one, makes a GET. `done` gets why that failed, or null, and the HTTP status if any. */
+/** Posts `message`; without one, makes a GET. `done` gets why that failed, or null, and the HTTP status if any. */
 export function callReceiver(
   caller: Caller,
   target: string,
-  body: object | null,
+  message: Content | null,
   done: (failure: string | null, status?: number, retryAfter?: string) => void,
 ): void {
   const url = receiverUrl(target);
   if (url === null || caller.callouts === undefined) return done('its URL must start with https:// or http://');
-  ask(caller, calloutTo(url, body), (result) => {
+  ask(caller, calloutTo(url, message && postOf(url, message)), (result) => {
     if (result === undefined) done(failures.timeout);
     else if (result.ok) done(failureOf(result), result.status, result.headers['retry-after']);
     else done(failureOf(result));
@@ -50,7 +52,7 @@ function ask({ callouts, newUid }: Caller, call: Callout, done: (result: Outboun
   callouts?.ask(progress, [call], () => done(progress.answers.get(call.key)?.result));
 }
 
-function calloutTo(url: URL, body: object | null): Callout {
+function calloutTo(url: URL, post: Post | null): Callout {
   const isPlain = url.protocol === 'http:';
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   return {
@@ -58,16 +60,16 @@ function calloutTo(url: URL, body: object | null): Callout {
     uid: '',
     addresses: [{ host, port: Number(url.port || (isPlain ? 80 : 443)) }],
     request: {
-      method: body === null ? 'GET' : 'POST',
+      method: post === null ? 'GET' : 'POST',
       serverName: host,
       authority: url.host,
-      path: url.pathname + url.search,
+      path: post?.path ?? url.pathname + url.search,
       headers: {
         'user-agent': 'shoal',
         ...basicAuthorization(url),
-        ...(body && { 'content-type': 'application/json' }),
+        ...(post && { 'content-type': 'application/json', ...post.headers }),
       },
-      body: body && JSON.stringify(body),
+      body: post && JSON.stringify(post.body),
       caBundle: null,
       timeoutMs: notificationLimits.timeoutMs,
       ...(isPlain && { cleartext: true }),

@@ -6,6 +6,7 @@ import { retryAfterMs } from '../../../cluster/protocol/retry-after.ts';
 import { backoffMs } from '../../core/backoff.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { callReceiver } from './calls.ts';
+import type { Content } from './formats.ts';
 
 export interface Channel {
   /**
@@ -14,7 +15,7 @@ export interface Channel {
    */
   call(
     url: string,
-    body: object | null,
+    body: Content | null,
     done: (failure: string | null, isRefused: boolean, hasAnswered: boolean) => void,
   ): void;
 }

@@ -1,4 +1,4 @@
-// The JSON that a webhook gets. Slack and Mattermost show `text`, and ignore the fields beside it.
+// The JSON that a webhook gets. People read `text`, and programs the fields beside it. `formats.ts` adapts it to a receiver.
 
 import { notificationLimits } from '../../../cluster/limits/notifications.ts';
 import { incidentOf } from '../../../cluster/protocol/incidents.ts';
@@ -138,8 +138,14 @@ function linesByReason(notices: readonly Notice[], current: readonly Finding[]):
   });
 }
 
-const shortened = (text: string, charsMax: number): string =>
-  text.length <= charsMax ? text : `${text.slice(0, charsMax - 1).toWellFormed()}…`;
+/** A character that the cut would split is left out. */
+export const shortened = (text: string, charsMax: number): string =>
+  text.length <= charsMax
+    ? text
+    : `${text
+        .slice(0, charsMax - 1)
+        .replace(/\p{Surrogate}$/u, '')
+        .toWellFormed()}…`;
 
 /**
  * Problems quote names and errors that any user of the cluster can choose. Slack and Mattermost have no escape in

@@ -8,6 +8,7 @@ import type { NotifySettings } from '../../../cluster/objects/records/notificati
 import type { KubeObject } from '../../../cluster/objects/types.ts';
 import type { DiskPort, DiskRecovery } from '../../../cluster/ports.ts';
 import { get } from '../../../cluster/state/query.ts';
+import { restAfterLateReview } from '../../core/scan.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { supervise, within } from '../../core/supervisor.ts';
 import type { Supervised } from '../../core/supervisor.ts';
@@ -57,7 +58,8 @@ export function createNotifier(services: PeerServices, sources: NotifierSources)
 function run(services: PeerServices, sources: NotifierSources & QuorumSources): object {
   const reviewQuorum = createQuorumAlarm(services, sources);
   let reporter: Reporter | null = null;
-  let isPreparing = false;
+  /** Infinite while a status is being prepared. */
+  let restsUntilMs = -Infinity;
 
   function review(): void {
     services.clock.setTimeout(review, notificationLimits.reviewMs);
@@ -68,14 +70,15 @@ function run(services: PeerServices, sources: NotifierSources & QuorumSources): 
     reviewQuorum(settings);
     if (reporter?.term !== term || reporter.webhookGeneration !== settings.webhookGeneration)
       reporter = term === null ? null : createReporter(services, term, settings.webhookGeneration);
-    if (reporter === null || isPreparing) return;
-    isPreparing = true;
-    sources.prepareStatus(() => within(services, () => report(secret, settings)));
+    const sinceMs = services.nowMs();
+    if (reporter === null || sinceMs < restsUntilMs) return;
+    restsUntilMs = Infinity;
+    sources.prepareStatus(() => within(services, () => report(secret, settings, sinceMs)));
   }
 
   /** A large cluster's status takes a few events, in which the settings or the leader may change. */
-  function report(secret: KubeObject, settings: NotifySettings): void {
-    isPreparing = false;
+  function report(secret: KubeObject, settings: NotifySettings, sinceMs: number): void {
+    restsUntilMs = services.nowMs() + restAfterLateReview(services.nowMs() - sinceMs);
     if (reporter?.term !== sources.leadingTerm() || get(services.state(), notifySecretKey) !== secret) return;
     const { problems, domains } = sources.status();
     reporter.review(settings, problems, domains);

@@ -3,6 +3,7 @@
 
 import { splitKey } from '../../../cluster/ids.ts';
 import type { PeerId, Term } from '../../../cluster/ids.ts';
+import { shortCause } from '../status/applications/causes.ts';
 import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
 import { epochOf } from '../../../cluster/log/recover.ts';
 import { quorum } from '../../../cluster/log/voters.ts';
@@ -79,7 +80,7 @@ export function createTimeline(core: Core): Timeline {
     } else if (previous !== null && isReadyNode(previous) && !isFailing(name)) {
       notReadySinceMs.set(name, core.now());
       const { message = '' } = conditionOf(node.status?.conditions, 'Ready') ?? {};
-      record('not-ready', name, { cause: message.slice(0, dashboardLimits.causeCharsMax) });
+      record('not-ready', name, { cause: shortCause(message) });
     }
   }
 

@@ -43,10 +43,14 @@ import type { Usages } from '../../node-api/usage.ts';
 import { createWatches } from './watches.ts';
 import { createKubeletPages } from '../../node-api/kubelet-pages.ts';
 import type { KubeletPages } from '../../node-api/kubelet-pages.ts';
+import { createRouteQueries } from '../../node-api/route-queries.ts';
+import type { RouteQueries } from '../../node-api/route-queries.ts';
+import type { ServiceAgent } from '../../agents/service/agent.ts';
 import { withWorkers } from './routes/cluster/workers.ts';
 import type { WorkerLookup } from './routes/cluster/workers.ts';
 import type { PeerServices } from '../../core/services.ts';
 import { attempt } from '../../core/supervisor.ts';
+import { withGpus } from '../status/nodes/gpu-problems.ts';
 import { withHolds } from '../status/nodes/maintenance.ts';
 import { withSiteOutages } from '../status/ingress/site-outages.ts';
 import { createShortageHold } from '../status/memory/shortage-hold.ts';
@@ -59,6 +63,7 @@ export interface ApiServer {
   readonly actors: Pick<ActorQueries, 'message'>;
   readonly pages: Pick<KubeletPages, 'message'>;
   readonly usages: Pick<Usages, 'message' | 'find'>;
+  readonly routes: RouteQueries;
   readonly proxies: Pick<Proxies, 'event'>;
   client(event: ClientsEvent): void;
   applied(applied: readonly Applied[]): void;
@@ -79,6 +84,7 @@ export interface ApiServerDependencies {
   readonly membership: Pick<Membership, 'list' | 'has' | 'heartbeatAtMs' | 'remove' | 'setRole' | 'obstacle'>;
   readonly kubelet: Pick<Kubelet, 'container' | 'target' | 'usage' | 'figures' | 'page'>;
   readonly callouts: Callouts;
+  readonly whenDropped: ServiceAgent['whenDropped'];
   readonly worker?: WorkerLookup;
   readonly paths?: Pick<PathAgent, 'report' | 'families'>;
   readonly runtimeMetrics: MetricsSources['runtime'];
@@ -116,6 +122,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     'floating addresses': (before) => withFloatingIps(before, observer),
     survival: (before) =>
       withSurvival(before, core.state, core.ports.clock.wallMs(), core.config.schedulingPolicy, shortageHold),
+    gpus: (before) => withGpus(before, core.state, core.ports.clock.wallMs()),
     sites: (before) => withSiteOutages(before, core.state),
     consequences: (before) => withCauses(before, core.state),
     maintenance: (before) => withHolds(before, core.state, core.ports.clock.wallMs()),
@@ -148,7 +155,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   const figures = createRequestFigures(core);
   const actors = createActorQueries(core);
   const dashboard = createDashboardRoutes(core, {
-    status,
+    status: fullStatus,
     actors,
     timeline: replication.timeline.entries,
     usage: createUsageCache(core, pages),
@@ -158,9 +165,10 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
   });
   const admin = createAdmin(core, {
     host: dependencies.host,
-    status,
+    status: fullStatus,
     callouts,
     measure: usages.find,
+    nodePages: pages,
     members: membership.list,
     remove: membership.remove,
     setRole: membership.setRole,
@@ -217,6 +225,7 @@ export function createApiServer(core: Core, dependencies: ApiServerDependencies)
     actors,
     flows,
     usages,
+    routes: createRouteQueries(core, dependencies.whenDropped),
     pages,
     proxies,
     status,

@@ -2,7 +2,7 @@
 
 import { withDefaultLimits } from '../../../cluster/api/admission/limitranger.ts';
 import { resourceName } from '../../../cluster/ids.ts';
-import { at, numberAt } from '../../../cluster/objects/fields.ts';
+import { at } from '../../../cluster/objects/fields.ts';
 import { keyOf, resources } from '../../../cluster/objects/objects.ts';
 import { fits, scopesOf } from '../../../cluster/objects/quota/ledger.ts';
 import type { ResourceQuota } from '../../../cluster/objects/quota/ledger.ts';
@@ -12,6 +12,7 @@ import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
 import { list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
+import { wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
 
 const workloadResources = [resources.deployments, resourceName('apps/statefulsets'), resourceName('apps/daemonsets')];
 
@@ -29,7 +30,7 @@ export function refusedTemplates(state: State): Problem[] {
 function problemOf(state: State, workload: KubeObject, quota: ResourceQuota): Problem | null {
   const { kind, metadata } = workload;
   const { namespace = '', name } = metadata;
-  if (numberAt(workload, 'spec.replicas') === 0) return null;
+  if (wantsNoPods(workload)) return null;
   const pod = withDefaultLimits(state, { metadata: { namespace }, spec: at(workload, 'spec.template.spec') } as Pod);
   const lack = unsaid(pod, Object.keys(quota.status?.hard ?? {}).sort());
   if (lack === null || !fits(scopesOf(quota), usageOf(resources.pods, pod))) return null;

@@ -20,6 +20,8 @@ import { pointRecordOf, volumesSetAside } from '../../../cluster/state/backups/r
 import { get, list } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import type { Problem } from '../../peer/status.ts';
+import { workloads } from '../../../cluster/objects/kinds/workloads.ts';
+import { wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
 
 /** Keeps the message short in a large project. */
 const namesShownMax = 8;
@@ -66,7 +68,10 @@ function unsavedVolumes(state: State, namespace: string): Problem | null {
 }
 
 function unfinishedRollback(state: State, namespace: string): Problem | null {
-  const idle = list<Deployment>(state, resources.deployments, namespace).filter(isStopped);
+  const idle = [
+    ...list<Deployment>(state, resources.deployments, namespace).filter(isStopped),
+    ...list(state, workloads.daemonSets, namespace).filter(wantsNoPods),
+  ];
   if (idle.length === 0) return null;
   const configMap = (name: string): KubeObject | null => get(state, objectKey(resources.configMaps, namespace, name));
   const record = configMap(releasesRecordName);

@@ -4,6 +4,7 @@ import { isReady } from '../../../cluster/objects/conditions.ts';
 import { needsAnnotation } from '../../../cluster/objects/kinds/needs.ts';
 import { singleCopyAnnotation } from '../../../cluster/objects/kinds/local-data.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
+import type { Pod } from '../../../cluster/objects/types.ts';
 import type { Dependency, Survival } from '../../../cluster/protocol/dependencies.ts';
 import { usesFloatingIps } from '../../../cluster/state/network/floating-ips.ts';
 import { servedIngresses } from '../../../cluster/state/ingress/ingress.ts';
@@ -28,6 +29,13 @@ import { subjectOf, workloadOf } from '../../../cluster/state/applications/appli
 import { helperPodOf } from '../../leader/controllers/volume-task/helper-pod.ts';
 
 const exceptionsMax = 20;
+const startFailures = new Set([
+  'ErrImagePull',
+  'ErrImageNeverPull',
+  'ImagePullBackOff',
+  'InvalidImageName',
+  'CreateContainerConfigError',
+]);
 
 const { podsMax, nodesMax } = reschedulingLimits;
 const roomNotChecked = `whether every application would start elsewhere, because there are more than ${nodesMax} nodes or ${podsMax} pods. \`shoal rehearse\` checks that.`;
@@ -96,7 +104,20 @@ function exceptionsOf(facts: ClusterFacts): Dependency[] {
     if (!named.has(keyOf(each))) losses.push(each);
     named.add(keyOf(each));
   }
-  return losses.sort((a, b) => Number(a.isChosen) - Number(b.isChosen));
+  const unstartable = unstartableSubjects(facts.state);
+  return losses
+    .filter(({ kind, subject }) => !((kind === 'pod' || kind === 'image') && unstartable.has(subject)))
+    .sort((a, b) => Number(a.isChosen) - Number(b.isChosen));
+}
+
+/** No failure can take out a workload whose pods have never run, and can't. That is a problem of its own. */
+const unstartableSubjects = (state: State): Set<string> =>
+  new Set(allWorkloads(state).flatMap(({ workload, pods }) => (pods.every(isUnstartable) ? subjectOf(workload) : [])));
+
+function isUnstartable({ status }: Pod): boolean {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const hasFailedToStart = containers.some(({ state }) => startFailures.has(state?.waiting?.reason ?? ''));
+  return status?.phase === 'Pending' && hasFailedToStart;
 }
 
 /** The pods that keep a volume mounted for a restore or a move are no applications. */

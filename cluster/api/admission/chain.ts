@@ -19,6 +19,7 @@ import { withDefaultClass } from './defaultclass.ts';
 import { checkDomains, markSharedDomains } from './domains.ts';
 import { checkLimits, defaultLimits } from './limitranger.ts';
 import { withholdRoutes } from './foreign-guards.ts';
+import { checkGatewayRoutes } from './gateway-routes.ts';
 import { attachMiddlewares, checkMiddlewares } from './middlewares.ts';
 import { mutatingPolicies } from './mutating.ts';
 import { pinNamespaceImages } from './namespace-images.ts';
@@ -29,6 +30,7 @@ import type { Rounds } from './mutatingwebhooks.ts';
 import { checkPodResize } from './pod-resize.ts';
 import { podSecurity } from './podsecurity/podsecurity.ts';
 import { checkPreview, checkVolumeSizes } from './previews.ts';
+import { checkGpuGrant } from './gpu-grants.ts';
 import { oneDefault, ranked } from './priority.ts';
 import { checkProtection } from './protection.ts';
 import { noteRescheduling } from './rescheduling.ts';
@@ -63,6 +65,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'NodeRestriction', mutate: restrictedNode, validate: nodeRestriction },
   { name: 'NamespaceImages', mutate: pinNamespaceImages },
   { name: 'Confinement', mutate: markConfinedClaim, validate: checkConfinement },
+  { name: 'GpuGrants', validate: checkGpuGrant },
   { name: 'PodSecurity', validate: podSecurity },
   { name: 'Priority', mutate: ranked, validate: oneDefault },
   { name: 'DefaultStorageClass and DefaultIngressClass', mutate: withDefaultClass },
@@ -72,6 +75,7 @@ const builtIn: readonly Plugin[] = [
   { name: 'PublicPorts', validate: checkPublicPorts },
   { name: 'ServiceAddresses', mutate: reserveBalancerPorts, validate: checkServiceAddresses },
   { name: 'Domains', mutate: markSharedDomains, validate: checkDomains },
+  { name: 'GatewayRoutes', validate: checkGatewayRoutes },
   { name: 'ForeignGuards', mutate: withholdRoutes },
   { name: 'Middlewares', mutate: attachMiddlewares, validate: checkMiddlewares },
   { name: 'OldCommands', validate: checkOldCommand },

@@ -5,6 +5,7 @@ import { drillImageAnnotation } from '../../objects/records/backups/drill-record
 import { listAt, textAt } from '../../objects/fields.ts';
 import { confinedLabel } from '../../objects/records/grants.ts';
 import { parseImageName } from '../../objects/records/images/image-name.ts';
+import { gpuRequestOf } from '../../objects/kinds/gpu-requests.ts';
 import { imagesOfSpec, podTemplateOf } from '../../objects/kinds/pod-images.ts';
 import { imageKey } from '../../objects/records/images/stored-images.ts';
 import type { StoredImage } from '../../objects/records/images/stored-images.ts';
@@ -68,7 +69,11 @@ export function breachesOf(object: KubeObject, isForeign: (digest: string) => bo
   const insecure = findings({ level: 'baseline', version: 'latest' }, { metadata, spec } as Subject);
   // The node mounts these with its own address, so the server would hand over any namespace's export.
   const exports = listAt(spec, 'volumes').filter((volume) => textAt(volume, 'nfs.server') !== '');
+  // A CDI file can hand over any device or folder of the node, and a grant allows only GPUs.
+  const shared = spec.containers === undefined ? [] : [...gpuRequestOf({ metadata, spec }).shared.values()];
+  const devices = shared.flatMap(({ cdi = [] }) => cdi).filter((name) => !name.includes('/gpu='));
   return [
+    ...devices.map((name) => `a CDI device that is no GPU ("${name}")`),
     ...insecure.map((finding) => detailsOf([finding])),
     ...exports.map((volume) => `NFS without a claim (volume "${textAt(volume, 'name')}")`),
     ...imagesOfSpec(spec).flatMap((image) => imageBreaches(image, isForeign)),

@@ -2,20 +2,25 @@
 // write adds is checked, so stored Ingresses stay writable.
 
 import { objectKey } from '../../ids.ts';
+import { listAt, textAt } from '../../objects/fields.ts';
 import { tlsEntriesOf } from '../../objects/network/acme.ts';
-import { hostsOf, ingresses, proxyNamesOf, routesOf, traefikOption } from '../../objects/network/ingress.ts';
+import { gateways, routeResources } from '../../objects/network/gateway.ts';
+import { isGatewayRoute } from '../../objects/network/gateway-route.ts';
+import {
+  hostsOf,
+  ingresses,
+  proxyNamesOf,
+  routesOf,
+  sharingAnnotation,
+  traefikOption,
+} from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject, Secret } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
-import {
-  domainOwners,
-  foreignDomain,
-  proxyNameRival,
-  sharesDomains,
-  sharingAnnotation,
-} from '../../state/ingress/domain-owners.ts';
+import { domainOwners, foreignDomain, proxyNameRival, sharesDomains } from '../../state/ingress/domain-owners.ts';
 import type { Overlap } from '../../state/ingress/domain-owners.ts';
-import { servedIngresses } from '../../state/ingress/ingress.ts';
+import { gatewaySetupOf } from '../../state/ingress/gateway-routes.ts';
+import { ingressesAndRoutes, servedIngresses } from '../../state/ingress/ingress.ts';
 import { get, list } from '../../state/query.ts';
 import type { State } from '../../state/state.ts';
 import { authorize } from '../access/authorize.ts';
@@ -26,9 +31,11 @@ import type { Admission } from '../policy/attributes.ts';
 /** Marks an Ingress to which an administrator adds a foreign domain. Nobody else can add or remove the mark. */
 export function markSharedDomains(write: Admission, object: KubeObject): KubeObject {
   const { route, state } = write.writing;
-  if (route.resourceName !== ingresses || route.subresource !== '') return object;
+  const isIngress = route.resourceName === ingresses;
+  const hasMark = isIngress || route.resourceName === gateways || routeResources.includes(route.resourceName);
+  if (!hasMark || route.subresource !== '') return object;
   const isShared = isAdministrator(write)
-    ? sharesDomains(object) || addedOverlap(state, object, write.old) !== undefined
+    ? sharesDomains(object) || (isIngress && addedOverlap(state, object, write.old) !== undefined)
     : write.old !== null && sharesDomains(write.old);
   if (isShared === sharesDomains(object)) return object;
   const { [sharingAnnotation]: _, ...others } = object.metadata.annotations ?? {};
@@ -59,7 +66,7 @@ export function checkDomains(write: Admission): Problem | null {
 }
 
 /** Such a user could put the Ingress into the owner's namespace anyway. */
-function isAdministrator({ writing: { request, state } }: Admission): boolean {
+export function isAdministrator({ writing: { request, state } }: Admission): boolean {
   const access = { verb: 'create', group: 'networking.k8s.io', version: 'v1', resource: 'ingresses' };
   return (
     request.user !== null &&
@@ -129,9 +136,18 @@ function nameClash(state: State, object: KubeObject, old: KubeObject | null): st
 }
 
 const secretNamesOf = (ingress: KubeObject): readonly string[] =>
-  tlsEntriesOf(ingress).map(({ secretName }) => secretName);
+  isGatewayRoute(ingress) ? ingress.secretNames : tlsEntriesOf(ingress).map(({ secretName }) => secretName);
 
-function secretsRefusal(state: State, object: KubeObject, old: KubeObject | null): string | null {
+/** Whether an administrator's Gateway serves the Secret's certificate. */
+const isOnListener = (state: State, { metadata }: Secret): boolean =>
+  [...gatewaySetupOf(state).gateways.values()].some((gateway) =>
+    listAt(gateway, 'spec.listeners')
+      .flatMap((listener) => listAt(listener, 'tls.certificateRefs'))
+      .filter((reference) => textAt(reference, 'name') === metadata.name)
+      .some((reference) => (textAt(reference, 'namespace') || gateway.metadata.namespace) === metadata.namespace),
+  );
+
+export function secretsRefusal(state: State, object: KubeObject, old: KubeObject | null): string | null {
   for (const name of added(secretNamesOf, object, old)) {
     const secret = get<Secret>(state, objectKey(resources.secrets, object.metadata.namespace ?? '', name));
     const refusal = secret && certificateRefusal(state, secret);
@@ -144,7 +160,9 @@ function checkSecret(write: Admission, secret: Secret): Problem | null {
   const { state } = write.writing,
     { namespace = '', name } = secret.metadata;
   if (secret.data?.['tls.crt'] === (write.old as Secret | null)?.data?.['tls.crt']) return null;
-  const isServed = list(state, ingresses, namespace).some((ingress) => secretNamesOf(ingress).includes(name));
+  const isServed =
+    ingressesAndRoutes(state, namespace).some((ingress) => secretNamesOf(ingress).includes(name)) ||
+    isOnListener(state, secret);
   const refusal = isServed && !isAdministrator(write) ? certificateRefusal(state, secret) : null;
   return refusal === null ? null : denied(write, refusal);
 }
@@ -167,7 +185,7 @@ function certificateRefusal(state: State, secret: Secret): string | null {
 
 /** A company's wildcard certificate is often copied into each namespace. */
 function serves(state: State, namespace: string, { data }: Secret): boolean {
-  return list(state, ingresses, namespace)
+  return ingressesAndRoutes(state, namespace)
     .flatMap(secretNamesOf)
     .some(
       (name) =>

@@ -2,11 +2,9 @@
 // `www`. Traefik doesn't serve a route until it has loaded the route's middlewares, so a site is never served without
 // its guards.
 
-import { objectKey } from '../../ids.ts';
-import { workloads } from '../../objects/kinds/workloads.ts';
 import { isWithheld } from '../../objects/network/foreign-guards.ts';
 import { readsMiddlewares, readsOptions } from '../../objects/network/ingress-revision.ts';
-import { ingresses, ingressNames, traefikOption } from '../../objects/network/ingress.ts';
+import { ingresses, traefikOption } from '../../objects/network/ingress.ts';
 import {
   guardsOf,
   hasOptions,
@@ -17,13 +15,13 @@ import {
 } from '../../objects/network/site.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import type { Problem } from '../../protocol/status.ts';
+import { proxyKey } from '../../state/ingress/proxy.ts';
 import { servedAmong } from '../../state/ingress/ingress.ts';
 import { get } from '../../state/query.ts';
 import { denied } from '../policy/attributes.ts';
 import type { Admission } from '../policy/attributes.ts';
 
 const annotation = 'traefik.ingress.kubernetes.io/router.middlewares';
-const proxyKey = objectKey(workloads.daemonSets, ingressNames.namespace, ingressNames.proxy);
 
 /**
  * Rewrites Shoal's entries in the middlewares annotation, and keeps the user's. A copied Ingress would otherwise use

@@ -7,6 +7,8 @@ import { keepVolumeAnnotation } from '../../objects/kinds/kept-volumes.ts';
 import { boundaryOf, networkPolicies } from '../../objects/kinds/network-policy.ts';
 import { classKey, classNameOf, storage } from '../../objects/kinds/storage.ts';
 import { hostsOf, ingresses } from '../../objects/network/ingress.ts';
+import { routeResources } from '../../objects/network/gateway.ts';
+import { asIngress } from '../../objects/network/gateway-route.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
 import { parseQuantity } from '../../objects/quantity.ts';
 import { allowsHost, previewOf } from '../../objects/records/previews.ts';
@@ -16,6 +18,7 @@ import { bytesText } from '../../objects/values/amounts.ts';
 import type { Problem } from '../../protocol/status.ts';
 import { isDisposable, namespaceNamed, previewNamespaces } from '../../state/projects/previews.ts';
 import { get, list } from '../../state/query.ts';
+import type { State } from '../../state/state.ts';
 import { overflowOf } from '../../state/volumes/enforced-sizes.ts';
 import { authorize } from '../access/authorize.ts';
 import { denied } from '../policy/attributes.ts';
@@ -24,6 +27,8 @@ import type { PersistentVolumeClaim, StorageClass } from '../../objects/kinds/st
 import { isDeleting } from '../../objects/finalizers.ts';
 import { namespaceBytes, stateLimit } from '../../state/capacity.ts';
 import { chargeOf } from '../../state/memory/charge.ts';
+import { gatewaySetupOf } from '../../state/ingress/gateway-routes.ts';
+import { ingressesAndRoutes } from '../../state/ingress/ingress.ts';
 
 export function checkPreview(write: Admission): Problem | null {
   const { state, route } = write.writing;
@@ -50,7 +55,7 @@ function refusalOf(write: Admission, preview: Preview): string | null {
   if (object === null) return null;
   switch (writing.route.resourceName) {
     case ingresses:
-      return hostRefusal(write, object, preview);
+      return hostRefusal(writing.state, object, write.old, preview);
     case resources.pods:
       return podRefusal(object);
     case resources.services:
@@ -58,8 +63,14 @@ function refusalOf(write: Admission, preview: Preview): string | null {
     case storage.claims:
       return mayChangeNamespace(write) ? null : claimRefusal(write, object as PersistentVolumeClaim);
     default:
-      return null;
+      return routeResources.includes(writing.route.resourceName) ? routeRefusal(write, object, preview) : null;
   }
+}
+
+function routeRefusal({ writing: { state }, old }: Admission, object: KubeObject, preview: Preview): string | null {
+  const setup = gatewaySetupOf(state);
+  const route = asIngress(object, setup);
+  return route && hostRefusal(state, route, old && asIngress(old, setup), preview);
 }
 
 /** A volume that outlasts its claim would no longer count against the quota. */
@@ -122,14 +133,16 @@ function boundaryRefusal(write: Admission, isClosing: boolean): string | null {
     : null;
 }
 
-function hostRefusal({ writing: { state }, old }: Admission, ingress: KubeObject, preview: Preview): string | null {
+function hostRefusal(state: State, ingress: KubeObject, old: KubeObject | null, preview: Preview): string | null {
   const added = hostsOf(ingress).filter((host) => old === null || !hostsOf(old).includes(host));
   const foreign = added.find((host) => !allowsHost(preview, host));
   if (foreign !== undefined)
     return preview.domains.length === 0
       ? `it can't serve ${foreign}: its grant has no domains`
       : `it can't serve ${foreign}; choose a name that fits ${preview.domains.join(' or ')}`;
-  const others = list(state, ingresses, preview.name).filter(({ metadata }) => metadata.name !== ingress.metadata.name);
+  const others = ingressesAndRoutes(state, preview.name).filter(
+    ({ kind, metadata }) => kind !== ingress.kind || metadata.name !== ingress.metadata.name,
+  );
   const hosts = new Set([...others, ingress].flatMap(hostsOf));
   const { hostsMax } = previewLimits;
   return added.length > 0 && hosts.size > hostsMax ? `it can serve at most ${hostsMax} hosts` : null;

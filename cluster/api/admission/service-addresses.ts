@@ -7,6 +7,7 @@ import { contains } from '../../objects/values/ipv4.ts';
 import { networkConfigKey, parseNetworkConfig } from '../../objects/network/network-config.ts';
 import { internalAddress } from '../../objects/network/node-network.ts';
 import { reservedPorts } from '../../objects/network/node-ports.ts';
+import { portRangesAnnotation } from '../../objects/network/port-ranges.ts';
 import { resources } from '../../objects/objects.ts';
 import {
   collide,
@@ -16,6 +17,7 @@ import {
   internalAddressError,
   nameOfPort,
   nodePortClaims,
+  withRanges,
 } from '../../objects/network/service-claims.ts';
 import type { Claim } from '../../objects/network/service-claims.ts';
 import type { ConfigMap, KubeObject, Node, Pod, Service } from '../../objects/types.ts';
@@ -40,16 +42,18 @@ export function checkServiceAddresses(write: Admission): Problem | null {
   const { state } = write.writing,
     service = write.object as Service,
     old = write.old as Service | null;
+  const swallowed = isStatus || old === null ? undefined : swallowedClaim(state, service, old);
+  if (swallowed !== undefined) return denied(write, `${conflictText(swallowed)}; choose another range`);
   const added = (claimsOf: (each: Service) => readonly Claim[]): readonly Claim[] => {
-    const before = new Set(old === null ? [] : claimsOf(old).map(({ ip, port }) => `${ip}:${port}`));
-    return claimsOf(service).filter(({ ip, port }) => !before.has(`${ip}:${port}`));
+    const before = new Set(old === null ? [] : withRanges(old, claimsOf(old)).map(({ ip, port }) => `${ip}:${port}`));
+    return withRanges(service, claimsOf(service)).filter(({ ip, port }) => !before.has(`${ip}:${port}`));
   };
   const external = added(isStatus ? grantedClaims : externalIpClaims),
     balanced = added((each) => balancerIpClaims(state, each));
   const exclusive = [...external, ...added(nodePortClaims)];
   if (exclusive.length === 0 && balanced.length === 0) return null;
 
-  const nodes = new Set(list<Node>(state, resources.nodes).flatMap((node) => internalAddress(node) ?? []));
+  const nodes = nodeAddresses(state);
   const isAdministrator = mayEditSettings(write);
   // A load balancer gets the nodes' addresses anyway.
   const refusal =
@@ -64,10 +68,31 @@ export function checkServiceAddresses(write: Admission): Problem | null {
   if (refusal !== null) return denied(write, refusal);
   const taken = takenClaim(state, service, exclusive, nodes);
   if (taken === undefined) return null;
-  const conflict = `port ${taken.port} on ${taken.ip || 'the nodes'} is in use in another namespace`;
+  const conflict = conflictText(taken);
   if (!isAdministrator) return denied(write, `${conflict}; choose another port`);
   write.warnings.push(conflict);
   return null;
+}
+
+const nodeAddresses = (state: State): ReadonlySet<string> =>
+  new Set(list<Node>(state, resources.nodes).flatMap((node) => internalAddress(node) ?? []));
+
+const conflictText = ({ ip, port }: Claim): string =>
+  `port ${port} on ${ip || 'the nodes'} is in use in another namespace`;
+
+/**
+ * A port of another namespace that a longer range would cover. A grant names only a range's first port, so the load
+ * balancer would count the new ones as granted too, and close the other Service.
+ */
+function swallowedClaim(state: State, service: Service, old: Service): Claim | undefined {
+  const ranges = service.metadata.annotations?.[portRangesAnnotation];
+  if (ranges === undefined || ranges === old.metadata.annotations?.[portRangesAnnotation]) return undefined;
+  const nodes = nodeAddresses(state);
+  const firsts = grantedClaims(old).map(({ ip, port }) => ({ ip: nodes.has(ip) ? '' : ip, port }));
+  const distinct = [...new Map(firsts.map((claim) => [`${claim.ip}:${claim.port}`, claim])).values()];
+  const before = new Set(withRanges(old, distinct).map(({ port }) => port));
+  const gained = withRanges(service, distinct).filter(({ port }) => !before.has(port));
+  return takenClaim(state, service, gained, nodes);
 }
 
 /** Another controller checks the address against its own pools. */
@@ -153,7 +178,7 @@ function takenClaim(
   const byPort = (all: readonly Claim[]): ReadonlyMap<string, readonly Claim[]> => Map.groupBy(all, ({ port }) => port);
   const nodePorts = byPort(services.flatMap(nodePortClaims));
   const others = byPort([
-    ...services.flatMap((other) => [...grantedClaims(other), ...externalIpClaims(other)]),
+    ...services.flatMap((other) => withRanges(other, [...grantedClaims(other), ...externalIpClaims(other)])),
     ...list<Pod>(state, resources.pods).filter(isForeign).flatMap(hostPortClaims),
   ]);
   const allocated = new Set(

@@ -45,6 +45,15 @@ export function readBlobList(request: ApiRequest): readonly ImageBlob[] | Proble
   );
 }
 
+export function readDigests(request: ApiRequest): readonly string[] | Problem {
+  const body = bodyOf(request);
+  if (isProblem(body)) return body;
+  const digests = at(body, 'digests');
+  const isDigest = (each: unknown): each is string => typeof each === 'string' && isSha256(each);
+  if (Array.isArray(digests) && digests.length <= layersMax * platformsMax && digests.every(isDigest)) return digests;
+  return badRequest(`"digests" must list up to ${layersMax * platformsMax} sha256 digests`);
+}
+
 /** Optional: earlier clients send none. */
 export function readManifests(request: ApiRequest): readonly string[] {
   return listAt(bodyOf(request), 'manifests')

@@ -22,7 +22,7 @@ import {
 import type { ImageBlob, ImageTag, StoredImage } from '../../objects/records/images/stored-images.ts';
 import { rfc3339 } from '../../objects/values/time.ts';
 import { credentialsHeader, imageApi, isImagesRoute } from '../../protocol/image-store.ts';
-import type { ImageTransfer } from '../../protocol/image-store.ts';
+import type { HeldLayers, ImageTransfer } from '../../protocol/image-store.ts';
 import type { ApiContext, ApiRequest, ApiResponse, ApiResult } from '../../protocol/request.ts';
 import { badRequest, failure, isProblem, methodNotAllowed, noSuchPath, problem } from '../../protocol/status.ts';
 import type { Problem } from '../../protocol/status.ts';
@@ -47,7 +47,7 @@ import { flag } from '../model/query.ts';
 import type { Query } from '../model/query.ts';
 import { plainJson, respond } from '../output/output.ts';
 import { aliasOps } from './image-aliases.ts';
-import { readBlob, readBlobList, readManifests, readNewImage } from './image-requests.ts';
+import { readBlob, readBlobList, readDigests, readManifests, readNewImage } from './image-requests.ts';
 import { imageList, imageListFor, pushStatus } from './image-summaries.ts';
 import { quantityValue } from '../../objects/quantity.ts';
 import { previewNamed } from '../../state/projects/previews.ts';
@@ -117,6 +117,7 @@ function push(asking: Asking, { repository, tag, digest }: ImageName): Answer {
     return badRequest('names under shoal.dev/ are reserved for built-in images; choose another');
   if (request.query.startsWith('blob='))
     return blobTransfer('upload', query.get('blob') ?? '', query, senderOf(asking));
+  if (query.has('held')) return heldLayers(asking);
   if (query.has('missing')) return missingBlobs(asking);
   if (digest === null) return createImage(asking, repository);
   const image = get<StoredImage>(state, imageKey(digest));
@@ -146,6 +147,18 @@ function unprovenOf(asking: Asking, blobs: readonly ImageBlob[]): readonly Image
   );
   const ids = new Set(blobsOf(readable.flatMap(({ builds }) => builds)).map(blobId));
   return blobs.filter((blob) => !ids.has(blobId(blob)));
+}
+
+/** A reported copy proves the sizes of an image's layers. */
+function heldLayers(asking: Asking): Answer {
+  const digests = readDigests(asking.request);
+  if (isProblem(digests)) return digests;
+  const wanted = new Set(digests);
+  const reachable = reachableNodes(asking.state);
+  const copied = imagesIn(asking.state).filter(({ copies }) => copies.some((node) => reachable.has(node)));
+  const held = blobsOf(copied.flatMap(({ builds }) => builds)).filter(({ digest }) => wanted.has(digest));
+  const unproven = new Set(unprovenOf(asking, held));
+  return json({ layers: held.filter((blob) => !unproven.has(blob)) } satisfies HeldLayers);
 }
 
 function missingBlobs(asking: Asking): Answer {

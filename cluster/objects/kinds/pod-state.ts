@@ -25,10 +25,10 @@ export function availableInMs(pod: Pod, minReadySeconds: number, nowWallMs: numb
 }
 
 /**
- * The order in which surplus pods go: unassigned first, then pending, not ready, on a node with more of their
- * kind, ready for a shorter time, restarted more often, younger; the last tie is broken by name.
+ * The order in which surplus pods go: unassigned first, then pending, not ready, cheaper, without data, on a node with
+ * more of their kind, ready for a shorter time, restarted more often, younger; the last tie is broken by name.
  */
-export function deletionOrder(pods: readonly Pod[]): readonly Pod[] {
+export function deletionOrder(pods: readonly Pod[], holdsData: (pod: Pod) => boolean = () => false): readonly Pod[] {
   const onNode = new Map<string, number>();
   for (const { spec } of pods) {
     if (spec.nodeName !== undefined) onNode.set(spec.nodeName, (onNode.get(spec.nodeName) ?? 0) + 1);
@@ -38,6 +38,7 @@ export function deletionOrder(pods: readonly Pod[]): readonly Pod[] {
     phaseRank(pod),
     isReady(pod) ? 1 : 0,
     costOf(pod),
+    holdsData(pod) ? 1 : 0,
     -(onNode.get(pod.spec.nodeName ?? '') ?? 0),
     -readySinceMs(pod),
     -restartsOf(pod),

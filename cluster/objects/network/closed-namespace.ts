@@ -31,6 +31,12 @@ export function admittedBy(namespace: KubeObject | null): string[] {
   return [...new Set(entries)].filter((entry) => entry === everyNamespace || isNamespaceName(entry)).sort();
 }
 
+/** Whether `target` is closed to the other namespace `source`. */
+export const isClosedTo = (target: KubeObject | null, source: KubeObject | null): boolean =>
+  isClosed(target) &&
+  !reachesAll(source) &&
+  !admittedBy(target).some((each) => each === source?.metadata.name || each === everyNamespace);
+
 export const isNamespaceName = (text: string): boolean => /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(text);
 
 /** The policy for all of the namespace's pods. */

@@ -26,6 +26,12 @@ export const ingressNames = {
   certificates: 'certificates',
 } as const;
 
+/** Of Traefik's entry points, in its pod. */
+export const proxyPorts = { web: 8000, websecure: 8443, traefik: 8080 };
+
+/** With the value "true": an administrator lets an Ingress or a route serve other namespaces' domains. */
+export const sharingAnnotation = 'shoal.dev/shares-domains';
+
 /** On its pod's loopback, Traefik tells its node how many requests each backend has had. */
 export const proxyCountersPort = 8977;
 export const proxyCountersFlag = '--metrics.prometheus.entrypoint=shoalcounters';
@@ -63,6 +69,10 @@ export interface IngressRoute {
   readonly service: string;
   /** The number or the name of the Service's port. */
   readonly port: number | string;
+  /** The Service's, if that differs from an HTTPRoute's own. */
+  readonly serviceNamespace?: string;
+  /** Set for an HTTPRoute's rule that needs no Service, such as a redirect. */
+  readonly isInProxy?: true;
 }
 
 export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] => {
@@ -71,6 +81,8 @@ export const routesOf = memoize((ingress: KubeObject): readonly IngressRoute[] =
     ...pathIn(ingress, entry),
     service: textAt(backend, 'service.name'),
     port: textAt(backend, 'service.port.name') || Number(at(backend, 'service.port.number') ?? 0),
+    ...(textAt(backend, 'service.namespace') !== '' && { serviceNamespace: textAt(backend, 'service.namespace') }),
+    ...(at(backend, 'isInProxy') === true && { isInProxy: true }),
   });
   const rules = listAt(ingress, 'spec.rules');
   // Traefik ignores the default backend of an Ingress that has rules.
@@ -142,6 +154,10 @@ export const proxyName = (text: string): string => text.match(/[\p{L}\p{N}]+/gu)
 
 export const proxyBackendName = (namespace: string, service: string, port: number | string): string =>
   proxyName(`${namespace}-${service}-${port}`);
+
+/** The services of one HTTPRoute count together. Their names go on with the entry point, the rule and a hash. */
+export const counterNameOf = (service: string): string =>
+  proxyName(service).replace(/^(httproute-.+-gw-.+)-ep-web(secure)?-\d+-.*/, '$1');
 
 /**
  * The names under which Traefik keeps the parts of an Ingress. They are not unique: Service `b-c` of namespace `a`

@@ -10,6 +10,7 @@ import { isEnded } from '../kinds/pod-state.ts';
 import { servedPorts } from '../kinds/served-ports.ts';
 import { isWitnessNode } from '../records/nodes/witness.ts';
 import type { Node, Pod, Service, ServicePort } from '../types.ts';
+import { portsBehind, lastPortOf } from './port-ranges.ts';
 
 export interface Claim {
   /** Empty for the addresses of all nodes. */
@@ -28,6 +29,18 @@ export const mayServeBalancers = (node: Node): boolean =>
   owningPeer(node) !== null && !isWitnessNode(node) && node.metadata.labels?.[excludeFromBalancersLabel] === undefined;
 
 export const nameOfPort = ({ port, protocol }: ServicePort): string => portName(port, protocol);
+
+/** Such as `80`, or `10000-13000` if the port stands for a range. */
+export const portOrRange = (service: Pick<Service, 'metadata'>, port: ServicePort): string =>
+  [port.port, lastPortOf(service, nameOfPort(port)) ?? []].flat().join('-');
+
+/** The names of the Service's ports, with every port of its ranges. */
+export const portNamesOf = (service: Service): readonly string[] =>
+  (service.spec.ports ?? []).flatMap((port) => portsBehind(service, nameOfPort(port)));
+
+/** The other functions give only the first port of a range. This adds a claim for each further one. */
+export const withRanges = (service: Service, claims: readonly Claim[]): readonly Claim[] =>
+  claims.flatMap(({ ip, port }) => portsBehind(service, port).map((each) => ({ ip, port: each })));
 
 export function nodePortClaims({ spec: { ports = [], healthCheckNodePort } }: Service): readonly Claim[] {
   const names = ports.flatMap(({ nodePort, protocol }) => (nodePort ? [portName(nodePort, protocol)] : []));

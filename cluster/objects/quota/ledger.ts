@@ -7,6 +7,7 @@
 // and messages), pkg/quota/v1/generic/evaluator.go (Matches), apimachinery labels (what NotIn means of a name
 // that is not there).
 
+import { memoize } from '../../memoize.ts';
 import { sameContent } from '../../canonical.ts';
 import type { ResourceName } from '../../ids.ts';
 import { resources } from '../objects.ts';
@@ -15,7 +16,7 @@ import { at, listAt, textAt, textsAt } from '../fields.ts';
 import type { KubeObject, Pod, ResourceList } from '../types.ts';
 import { amountsOf, listOf, plus, shownAmounts, sortedNames, zero } from './amounts.ts';
 import type { Amounts } from './amounts.ts';
-import { unsaid } from './pods.ts';
+import { unsaid, usesAlike } from './pods.ts';
 import { claims, isCounted, usageOf } from './usage.ts';
 import type { Usage } from './usage.ts';
 import { featureLevels } from '../../release.ts';
@@ -40,11 +41,19 @@ export interface Ledger {
 }
 
 export function openLedger(quota: ResourceQuota): Ledger {
+  let used: Ledger['used'] | undefined;
   return {
-    quota, hard: amountsOf(quota.status?.hard), used: amountsOf(quota.status?.used), scopes: scopesOf(quota),
-    changed: false,
+    quota, hard: limitsOf(quota.status?.hard ?? noLimits), scopes: scopesOf(quota), changed: false,
+    // Most writes change nobody's use.
+    get used() { return used ??= amountsOf(quota.status?.used); },
   };
 }
+
+const noLimits: ResourceList = {};
+/** Every write in a namespace opens the ledgers of its quotas, whose limits rarely change. */
+const limitsOf = memoize((hard: ResourceList): Amounts => amountsOf(hard));
+const countedNames = memoize((hard: Amounts) =>
+  memoize((resource) => sortedNames(hard).filter((name) => isCounted(resource as ResourceName, name))));
 
 /** The quota as it is charged by now: nothing but `status.used` is another. */
 export function closedLedger({ quota, used }: Ledger): ResourceQuota {
@@ -60,9 +69,10 @@ export interface Moved {
 
 /** Charges it, or says why it can't be: `exceeded quota: …` and the like. */
 export function charge(ledger: Ledger, moved: Moved, level: number = featureLevels.initial): string | null {
-  const { hard, used, quota } = ledger, { resource, before, now } = moved;
-  const names = sortedNames(hard).filter((name) => isCounted(resource, name));
+  const { hard, quota } = ledger, { resource, before, now } = moved;
+  const names = countedNames(hard)(resource);
   if (names.length === 0) return null;
+  if (isOnlyRestated(moved, level)) return null;
   const old = before === null ? null : usageOf(resource, asCharged(resource, before, level));
   const next = now === null ? null : usageOf(resource, asCharged(resource, now, level));
   const from = old !== null && fits(ledger.scopes, old) ? old : null;
@@ -72,7 +82,7 @@ export function charge(ledger: Ledger, moved: Moved, level: number = featureLeve
   if (judged) {
     const unspoken = before === null && resource === resources.pods ? unsaid(now as Pod, names) : null;
     if (unspoken !== null) return `failed quota: ${name}: ${unspoken}`;
-    if (names.some((each) => !used.has(each))) {
+    if (names.some((each) => !ledger.used.has(each))) {
       return `status unknown for quota: ${name}, resources: ${names.join(',')}`;
     }
   }
@@ -83,6 +93,7 @@ export function charge(ledger: Ledger, moved: Moved, level: number = featureLeve
     if (nano > 0n || (nano < 0n && back)) asked.set(each, { nano, format: amount.format });
   }
   if (judged) {
+    const { used } = ledger;
     const exceeded = names.filter((each) => (asked.get(each)?.nano ?? 0n) > 0n
       && plus(used.get(each) ?? zero, asked.get(each) ?? zero).nano > (hard.get(each) ?? zero).nano);
     if (exceeded.length > 0) {
@@ -92,6 +103,13 @@ export function charge(ledger: Ledger, moved: Moved, level: number = featureLeve
   }
   for (const [each, amount] of asked) add(ledger, each, amount);
   return null;
+}
+
+/** A pod that uses what it did, and so is neither charged nor judged. */
+function isOnlyRestated({ resource, before, now }: Moved, level: number): boolean {
+  if (resource !== resources.pods || before === null || now === null || level < featureLevels.podResize) return false;
+  return before.metadata.uid === now.metadata.uid
+    && usesAlike(asCharged(resource, before, level) as Pod, asCharged(resource, now, level) as Pod);
 }
 
 function add(ledger: Ledger, name: string, amount: Quantity): void {

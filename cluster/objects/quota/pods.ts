@@ -49,6 +49,10 @@ export function podAmounts(pod: Pod): Amounts {
   return used;
 }
 
+/** True for most changes of a pod's status, which then need not be measured. False says nothing. */
+export const usesAlike = (a: Pod, b: Pod): boolean =>
+  a.spec === b.spec && isOver(a) === isOver(b) && a.status?.qosClass === b.status?.qosClass;
+
 const computeNames = ['cpu', 'memory', 'ephemeral-storage'];
 
 function usedBy(requests: Amounts, limits: Amounts): Map<string, Quantity> {

@@ -27,6 +27,8 @@ export const observerRoleName = 'shoal:observer';
 
 /** On a Namespace. The value is its name when it was confined, so that a restored copy can run the original's images. */
 export const confinedLabel = 'shoal.dev/confined';
+/** On a confined Namespace, with the value "true": its pods may use GPUs. */
+export const gpusAllowedLabel = shoalKey('gpus-allowed');
 export const enforceLabel = 'pod-security.kubernetes.io/enforce';
 /** On a grant's binding, with the value "true": the owner accepts that it reaches beyond its namespace. */
 export const unconfinedAnnotation = 'shoal.dev/unconfined';
@@ -34,6 +36,10 @@ export const unconfinedAnnotation = 'shoal.dev/unconfined';
 /** PodSecurity's label also keeps pods off the process runtime. */
 export const isConfined = ({ metadata: { labels = {} } }: KubeObject): boolean =>
   labels[confinedLabel] !== undefined && (labels[enforceLabel] ?? 'privileged') !== 'privileged';
+
+/** `labels` are the namespace's. */
+export const forbidsGpus = (labels: Readonly<Record<string, string>> = {}): boolean =>
+  labels[confinedLabel] !== undefined && labels[gpusAllowedLabel] !== 'true';
 
 export const isUnconfinedGrant = ({ metadata }: KubeObject): boolean =>
   metadata.annotations?.[unconfinedAnnotation] === 'true';

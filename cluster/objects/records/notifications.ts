@@ -80,7 +80,7 @@ export interface Sent {
   /** The problems whose start has gone into a message, but not their end. */
   readonly open: readonly OpenProblem[];
   /** The message that the webhook has yet to accept. */
-  readonly outbox: { readonly problems: readonly Notice[] } | null;
+  readonly outbox: { readonly text: string; readonly problems: readonly Notice[] } | null;
   /** What the webhook has refused, oldest first. Absent in records of 0.4.0. */
   readonly setAside?: readonly Refused[];
   /** By namespace uid, a hash of the last release event that went into a message. Absent unless those are asked for. */

@@ -27,6 +27,8 @@ export interface PreviewTerms {
   readonly memory: string;
   readonly storage: string;
   readonly lifetimeMs: number;
+  /** Its previews may use GPUs. */
+  readonly gpus?: boolean;
 }
 
 export const defaultPreviewTerms: Omit<PreviewTerms, 'pattern'> = {

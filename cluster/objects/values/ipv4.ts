@@ -9,18 +9,24 @@ export interface Subnet {
 
 const byte = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const addressPattern = new RegExp(`^${byte}\\.${byte}\\.${byte}\\.${byte}$`);
+const zeroCode = '0'.charCodeAt(0);
 
 export function isIpv4(text: string): boolean {
   return addressPattern.test(text);
 }
 
 export function parseAddress(text: string): number | null {
-  return (
-    addressPattern
-      .exec(text)
-      ?.slice(1)
-      .reduce((sum, part) => sum * 256 + Number(part), 0) ?? null
-  );
+  if (!isIpv4(text)) return null;
+  let address = 0;
+  let part = 0;
+  // Each change of a pod's address parses all those of its node, so this allocates nothing.
+  for (let at = 0; at < text.length; at++) {
+    if (text[at] === '.') {
+      address = (address + part) * 256;
+      part = 0;
+    } else part = part * 10 + text.charCodeAt(at) - zeroCode;
+  }
+  return address + part;
 }
 
 export function formatAddress(address: number): string {

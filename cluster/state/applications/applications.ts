@@ -17,9 +17,9 @@ import { needsOf } from '../../objects/kinds/needs.ts';
 import type { Needs } from '../../objects/kinds/needs.ts';
 import { isActive } from '../../objects/kinds/pod-state.ts';
 import { workloads } from '../../objects/kinds/workloads.ts';
-import { resources } from '../../objects/objects.ts';
+import { controllerOf, resources } from '../../objects/objects.ts';
 import { isReplaced } from '../../objects/records/applications/outages.ts';
-import type { KubeObject, LabelSelector, Pod } from '../../objects/types.ts';
+import type { KubeObject, LabelSelector, OwnerReference, Pod } from '../../objects/types.ts';
 import { podsMatching } from '../pods-by-label.ts';
 import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
@@ -62,6 +62,17 @@ export const applicationOf = (state: State, pod: Pod): ControllerName =>
 export const workloadOf = (state: State, pod: Pod): ControllerName =>
   workloadController(pod, (controller) => findController(state, controller));
 
+/** `workloadOf` for a list of pods, in which neighbours mostly share their owners. Valid until the state changes. */
+function createWorkloadFinder(state: State): (pod: Pod) => ControllerName {
+  let last: { readonly owner: OwnerReference | null; readonly workload: ControllerName } | undefined;
+  return (pod) => {
+    const owner = controllerOf(pod);
+    if (owner === null || last?.owner !== owner || last.workload.namespace !== pod.metadata.namespace)
+      last = { owner, workload: workloadOf(state, pod) };
+    return last.workload;
+  };
+}
+
 /** Finds a built-in workload or a custom resource. */
 export function findController(state: State, controller: ControllerName): KubeObject | null {
   const { apiVersion, kind, namespace, name } = controller;
@@ -80,9 +91,10 @@ export function findController(state: State, controller: ControllerName): KubeOb
 /** Groups the long-running pods by workload. */
 export function servingWorkloads(state: State, pods: readonly Pod[]): ServingWorkload[] {
   const bySubject = new Map<string, { workload: ControllerName; pods: [Pod, ...Pod[]] }>();
+  const findWorkload = createWorkloadFinder(state);
   for (const pod of pods) {
     if (!isServingPod(pod) || isReplaced(pod)) continue;
-    const workload = workloadOf(state, pod);
+    const workload = findWorkload(pod);
     const subject = subjectOf(workload);
     const known = bySubject.get(subject);
     if (known === undefined) bySubject.set(subject, { workload, pods: [pod] });
@@ -108,7 +120,8 @@ export function describingObject(state: State, { workload, pods: [pod] }: Servin
 
 function budgetMinimums(state: State, { workload, pods }: ServingWorkload): number[] {
   const subject = subjectOf(workload);
-  const isOfAnother = (pod: Pod): boolean => isActive(pod) && subjectOf(workloadOf(state, pod)) !== subject;
+  const findWorkload = createWorkloadFinder(state);
+  const isOfAnother = (pod: Pod): boolean => isActive(pod) && subjectOf(findWorkload(pod)) !== subject;
   return [...new Set<Budget>(pods.flatMap((pod) => budgetsSelecting(state, pod)))]
     .filter(({ spec }) => !podsMatching(state, workload.namespace, spec?.selector).some(isOfAnother))
     .map(({ status }) => status?.desiredHealthy ?? 0);

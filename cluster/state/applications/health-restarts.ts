@@ -14,9 +14,10 @@ import {
   lastRestartOrderOf,
   mainStatusOf,
   restartsWhenUnhealthy,
+  isJobTemplate,
 } from '../../objects/records/projects/health-restarts.ts';
 import { composeServiceOf } from '../../objects/records/projects/project-runs.ts';
-import { strayDatabasesOf } from '../../objects/records/projects/stray-databases.ts';
+import { hasStrayDatabase } from '../../objects/records/projects/stray-databases.ts';
 import type { Deployment, Node, Pod } from '../../objects/types.ts';
 import { parseTime } from '../../objects/values/time.ts';
 import { createGrouping } from '../grouping.ts';
@@ -24,6 +25,10 @@ import { get, list } from '../query.ts';
 import type { State } from '../state.ts';
 import { recordOf, replicatedClaimsOf } from '../volumes/replicated-volumes.ts';
 import { podsOfService, takesConnections } from '../projects/handovers.ts';
+import { workloads } from '../../objects/kinds/workloads.ts';
+import type { DaemonSet } from '../../objects/kinds/workloads.ts';
+import { wantsNoPods } from '../../objects/records/projects/servers.ts';
+import { serverWorkloadsIn } from '../projects/servers.ts';
 
 const { waitMsMin, waitMsMax, forgiveMs } = healthRestartLimits;
 
@@ -44,6 +49,11 @@ export function isFailingItsCheck(pod: Pod): boolean {
 
 export function isRestartedWhenUnhealthy(state: State, pod: Pod): boolean {
   const { namespace = '' } = pod.metadata;
+  const owner = controllerOf(pod);
+  if (owner?.kind === 'DaemonSet') {
+    const daemonSet = get(state, objectKey(workloads.daemonSets, namespace, owner.name));
+    return daemonSet !== null && restartsWhenUnhealthy(daemonSet);
+  }
   const set = get(state, objectKey(resources.replicaSets, namespace, controllerOf(pod)?.name ?? ''));
   const deployment = set && get(state, objectKey(resources.deployments, namespace, controllerOf(set)?.name ?? ''));
   return deployment !== null && restartsWhenUnhealthy(deployment);
@@ -51,7 +61,7 @@ export function isRestartedWhenUnhealthy(state: State, pod: Pod): boolean {
 
 /** What keeps a failing pod from being restarted, to follow "while". Null if nothing does. */
 export function restartObstacle(state: State, pod: Pod): string | null {
-  if (strayDatabasesOf(pod).length > 0) return 'it keeps a database outside its volumes';
+  if (hasStrayDatabase(pod)) return 'it keeps a database outside its volumes';
   const node = get<Node>(state, objectKey(resources.nodes, '', pod.spec.nodeName ?? ''));
   if (node === null || !isReadyNode(node)) return 'its node is not ready';
   const stalled = replicatedClaimsOf(state, pod).find(
@@ -80,18 +90,22 @@ function isRunningOneOff(pod: Pod): boolean {
 function unreadyNeighbour(state: State, pod: Pod): string | undefined {
   const guest = pod.status?.containerStatuses?.find((status) => status !== mainStatusOf(pod) && !status.ready);
   if (guest !== undefined) return guest.name;
-  const others = list<Deployment>(state, resources.deployments, pod.metadata.namespace).filter(
+  const others = serverWorkloadsIn(state, pod.metadata.namespace).filter(
     (deployment) => ![undefined, composeServiceOf(pod)].includes(composeServiceOf(deployment)),
   );
   const down = others.find(
-    (deployment) => !mayHaveFinished(deployment) && !podsOfService(state, deployment).some(takesConnections),
+    (deployment) =>
+      !isJobTemplate(deployment) &&
+      !mayHaveFinished(deployment) &&
+      !podsOfService(state, deployment).some(takesConnections),
   );
   return down && composeServiceOf(down);
 }
 
 /** A server that was stopped is down. A service that has done its work and exited is not. */
-function mayHaveFinished({ spec: { replicas, template } }: Deployment): boolean {
-  if (replicas !== 0 || !isMarked(template, finishOnSuccessAnnotation)) return false;
+function mayHaveFinished(workload: Deployment | DaemonSet): boolean {
+  const { template } = workload.spec;
+  if (!wantsNoPods(workload) || !isMarked(template, finishOnSuccessAnnotation)) return false;
   return template.spec.containers.every(({ image, readinessProbe }) => !readinessProbe && !isDatabase(image, []));
 }
 

@@ -10,18 +10,20 @@ import { isDisposable } from '../projects/previews.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
 import { backupAnnotation, plannedClaims } from './backup-claims.ts';
+import { isOfProject } from '../../objects/records/projects/project-runs.ts';
 
 /** As `namespace/name`, without those that are excluded on purpose. */
 export const claimsWithData = (state: State): string[] =>
   plannedClaims(state).flatMap(({ claim, fate }) => (fate === 'excluded' ? [] : claim));
 
 /**
- * The folders of nodes that workloads may write, unless their owners have accepted that no backup has them. A DaemonSet
- * doesn't count, because it keeps only what belongs to each node.
+ * The folders of nodes that workloads may write, unless their owners have accepted that no backup has them. Most
+ * DaemonSets keep only what belongs to each node. A global service counts, because it has no other place for its data.
  */
 export function unsavedFolders(state: State): UnsavedFolders[] {
   return [resources.deployments, workloads.statefulSets, resources.cronJobs]
     .flatMap((resource) => list(state, resource))
+    .concat(list(state, workloads.daemonSets).filter(isOfProject))
     .flatMap((workload) => {
       const template = at(workload, 'spec.template') ?? at(workload, 'spec.jobTemplate.spec.template');
       const { metadata, spec } = template as PodTemplateSpec;

@@ -21,6 +21,7 @@ import { confinementOf } from '../images/images.ts';
 import { createSubset } from '../grouping.ts';
 import { get } from '../query.ts';
 import type { State } from '../state.ts';
+import { gatewayRoutesIn } from './gateway-routes.ts';
 import { activeZone, dnsCredentialKey, zoneSettingsKey } from './zone.ts';
 
 export const acmeSettingsKey = objectKey(resources.configMaps, ingressNames.namespace, ingressNames.settings);
@@ -65,8 +66,7 @@ export const recordKey = (name: string): ObjectKey => objectKey(acmeCertificates
 /** By the record's name. Ingresses that name the same Secret share a certificate. */
 export function wantedCertificates(state: State): ReadonlyMap<string, WantedCertificate> {
   const age = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp);
-  const requests = askingIngresses(state)
-    .values()
+  const requests = [...askingIngresses(state).values(), ...gatewayRoutesIn(state).all.filter(asksForCertificates)]
     .filter((ingress) => isStaying(state, ingress))
     .sort((a, b) => age(a) - age(b))
     .flatMap((ingress) =>

@@ -2,18 +2,24 @@
 // leader lists a namespace's domains in an annotation on it, so that they outlive their Ingresses and are in backups.
 
 import { memoize, memoizeLong } from '../../memoize.ts';
-import { hostsOf, ingresses, proxyNamesOf, routesOf, wildcardOver } from '../../objects/network/ingress.ts';
+import {
+  hostsOf,
+  ingresses,
+  proxyNamesOf,
+  routesOf,
+  sharingAnnotation,
+  wildcardOver,
+} from '../../objects/network/ingress.ts';
 import { resources } from '../../objects/objects.ts';
 import type { KubeObject } from '../../objects/types.ts';
 import { createGrouping } from '../grouping.ts';
 import { list } from '../query.ts';
 import type { State } from '../state.ts';
-import { ingressesNaming } from './ingress.ts';
+import { gatewayRoutesIn } from './gateway-routes.ts';
+import { ingressesAndRoutes, ingressesNaming } from './ingress.ts';
 
 /** On a Namespace: its domains, with commas. */
 export const domainsAnnotation = 'shoal.dev/domains';
-/** On an Ingress, with the value "true": an administrator lets it serve other namespaces' domains. */
-export const sharingAnnotation = 'shoal.dev/shares-domains';
 
 export const claimsOf = ({ metadata }: KubeObject): readonly string[] =>
   metadata.annotations?.[domainsAnnotation]?.split(/[,\s]+/).filter((host) => host !== '') ?? [];
@@ -51,7 +57,7 @@ export function domainOwners(state: State): Owners {
       const [user] = oldestFirst(ingressesNaming(state, host).filter((each) => takenHosts(each).includes(host)));
       return user && (user.metadata.namespace ?? '');
     },
-    keys: () => ownedHosts(list(state, resources.namespaces))(list(state, ingresses)),
+    keys: () => ownedHosts(list(state, resources.namespaces))(ingressesAndRoutes(state)),
   };
 }
 
@@ -75,6 +81,17 @@ export function foreignDomain(owners: Owners, host: string, namespace: string): 
     : [owners.get(host) === undefined ? wildcardOver(host) : host];
   const domain = covered.find((each) => (owners.get(each) ?? namespace) !== namespace);
   return domain === undefined ? null : { domain, owner: owners.get(domain) ?? '' };
+}
+
+/** Other namespaces' domains that their routes of the Gateway API use, each with such a route. */
+export function routedDomainsOf(state: State, namespace: string): Readonly<Record<string, string>> | undefined {
+  const owners = domainOwners(state);
+  const entries = [...gatewayRoutesIn(state).byHost].flatMap(([host, routes]) => {
+    const owner = owners.get(host);
+    const route = owner === namespace ? undefined : routes.find(({ metadata }) => metadata.namespace === owner);
+    return route === undefined ? [] : [[host, `${route.kind} ${owner}/${route.metadata.name}`]];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 const byProxyName = createGrouping(ingresses, proxyNamesOf);

@@ -112,9 +112,10 @@ export function currentResults(state: State, host: string): DomainRecord['result
 }
 
 /** The route's Service, or why it has none. */
-export function backendOf(state: State, namespace: string, { service: name, port }: IngressRoute): Service | string {
+export function backendOf(state: State, namespace: string, route: IngressRoute): Service | string {
+  const { service: name, port, serviceNamespace = namespace } = route;
   if (name === '') return 'its backend is not a Service';
-  const service = get<Service>(state, objectKey(resources.services, namespace, name));
+  const service = get<Service>(state, objectKey(resources.services, serviceNamespace, name));
   if (service === null) return `the Service ${name} does not exist`;
   const hasPort = service.spec.ports?.some((each) => each.port === port || each.name === port) === true;
   return hasPort || service.spec.type === 'ExternalName' ? service : `the Service ${name} has no port ${port}`;

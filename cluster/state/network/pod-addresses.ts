@@ -95,7 +95,8 @@ function derive(subnet: Subnet, isSilent: boolean, pods: readonly Pod[]): NodeAd
     isSilent,
     holders: addressed.map(holderOf),
     abandoned: addressed.filter(isAbandoned).map(holderOf),
-    isComplete: live.every((pod) => contains(subnet, addressOf(pod)) || isAbandoned(pod)),
+    isComplete:
+      addressed.length === live.length || live.every((pod) => contains(subnet, addressOf(pod)) || isAbandoned(pod)),
   };
 }
 

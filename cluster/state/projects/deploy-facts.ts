@@ -1,12 +1,14 @@
 // What `shoal deploy` must know of the cluster, and a user whose rights end at one namespace can't read from its objects.
 
 import { networkConfigKey, parseNetworkConfig } from '../../objects/network/network-config.ts';
+import { publicAddressOf } from '../../objects/network/node-exposure.ts';
 import { internalAddress } from '../../objects/network/node-network.ts';
 import { portsOfNode, reservedPorts } from '../../objects/network/node-ports.ts';
-import { grantedClaims, nodePortClaims } from '../../objects/network/service-claims.ts';
+import { grantedClaims, nodePortClaims, withRanges } from '../../objects/network/service-claims.ts';
 import type { NetworkMember } from '../../objects/network/shared-networks.ts';
 import type { Guard } from '../../objects/network/site-middlewares.ts';
 import { resources } from '../../objects/objects.ts';
+import { isWitnessNode } from '../../objects/records/nodes/witness.ts';
 import type { ConfigMap, Node, Service } from '../../objects/types.ts';
 import { floatingIpSettingsOf } from '../network/floating-ips.ts';
 import { levelOf } from '../level.ts';
@@ -15,6 +17,7 @@ import { get, list } from '../query.ts';
 import { serversIn } from '../nodes/servers.ts';
 import type { State } from '../state.ts';
 import type { SizeLimits } from './size-limits.ts';
+import type { Claim } from '../../objects/network/service-claims.ts';
 
 /** Followed by a namespace. */
 export const deployFactsPath = '/shoal/v1/deploy';
@@ -23,6 +26,10 @@ export interface DeployFacts {
   readonly level: number;
   /** The ports that a load balancer of the namespace can't have, such as `22/TCP`, and who uses each. */
   readonly takenPorts: Readonly<Record<string, string>>;
+  /** Other namespaces' domains that a route of the Gateway API uses, and that route. Only for administrators. */
+  readonly routedDomains?: Readonly<Record<string, string>> | undefined;
+  /** A node that runs pods has a public address. Release 0.11.0 doesn't say. */
+  readonly hasPublicNode?: boolean | undefined;
   readonly sizeLimits?: SizeLimits | undefined;
   /** Who is asking. */
   readonly user?: string | undefined;
@@ -43,6 +50,8 @@ export interface Isolation {
   /** False if no node has a pod network. */
   readonly isEnforced: boolean;
   readonly members: readonly NetworkMember[];
+  /** While it is due: its ReferenceGrants through which other namespaces' routes would still lead into it. */
+  readonly routeGrants: readonly string[];
 }
 
 /** The namespaces whose settings mention a project. */
@@ -61,20 +70,25 @@ export interface Mention {
 
 export function deployFactsOf(state: State, namespace: string): DeployFacts {
   const level = levelOf(state);
+  const nodes = list<Node>(state, resources.nodes);
+  const hasPublicNode = nodes.some((node) => !isWitnessNode(node) && publicAddressOf(node) !== null);
   if (
     floatingIpSettingsOf(state).ranges.length > 0 ||
     parseNetworkConfig(get<ConfigMap>(state, networkConfigKey))?.loadBalancer === 'none'
   )
-    return { level, takenPorts: {} };
-  const nodes = list<Node>(state, resources.nodes),
-    access = networkAccessOf(state),
-    addresses = new Set(['', ...nodes.map(internalAddress)]);
+    return { level, takenPorts: {}, hasPublicNode };
+  const access = networkAccessOf(state);
+  const addresses = new Set(['', ...nodes.map(internalAddress)]);
   // A port that only some servers use is served on the others.
   const [first = [], ...others] = serversIn(state).map((node) => portsOfNode(node, access));
+  function grantedOnce(service: Service): Claim[] {
+    const onNodes = grantedClaims(service).filter(({ ip }) => addresses.has(ip));
+    return [...new Map(onNodes.map((claim) => [claim.port, claim])).values()];
+  }
   const ofServices = list<Service>(state, resources.services)
     .flatMap((service) => [
       ...nodePortClaims(service),
-      ...(service.metadata.namespace === namespace ? [] : grantedClaims(service)),
+      ...(service.metadata.namespace === namespace ? [] : withRanges(service, grantedOnce(service))),
     ])
     .filter(({ ip }) => addresses.has(ip));
   const takenPorts = Object.fromEntries([
@@ -82,5 +96,5 @@ export function deployFactsOf(state: State, namespace: string): DeployFacts {
     ...ofServices.map(({ port }) => [port, 'another Service']),
     ...nodes.flatMap((node) => [...reservedPorts(node, access)]),
   ]);
-  return { level, takenPorts };
+  return { level, takenPorts, hasPublicNode };
 }

@@ -6,10 +6,12 @@ import { conditionOf, isReady, isReadyNode } from '../../objects/conditions.ts';
 import { isActive, isTerminating } from '../../objects/kinds/pod-state.ts';
 import { controllerOf, resources } from '../../objects/objects.ts';
 import { composeServiceOf } from '../../objects/records/projects/project-runs.ts';
-import type { Deployment, KubeObject, Node, Pod } from '../../objects/types.ts';
+import type { KubeObject, Node, Pod } from '../../objects/types.ts';
 import { podsMatching } from '../pods-by-label.ts';
-import { get, list } from '../query.ts';
+import { get } from '../query.ts';
 import type { State } from '../state.ts';
+import { wantsNoPods } from '../../objects/records/projects/servers.ts';
+import { serverWorkloadsIn } from './servers.ts';
 
 /** Whether the pod is being stopped on purpose, and its service has no other ready pod until a replacement starts. */
 export function isHandingOver(state: State, pod: Pod, isWorker = false): boolean {
@@ -42,9 +44,9 @@ export function podsOfService(state: State, member: KubeObject): readonly Pod[] 
 
 /** False if the deployed service of `member` has been stopped or removed. */
 export const wantsPods = (state: State, member: KubeObject): boolean =>
-  list<Deployment>(state, resources.deployments, member.metadata.namespace).some(
-    (deployment) =>
-      composeServiceOf(deployment) === composeServiceOf(member) &&
-      deployment.metadata.deletionTimestamp === undefined &&
-      deployment.spec.replicas !== 0,
+  serverWorkloadsIn(state, member.metadata.namespace).some(
+    (workload) =>
+      composeServiceOf(workload) === composeServiceOf(member) &&
+      workload.metadata.deletionTimestamp === undefined &&
+      !wantsNoPods(workload),
   );

@@ -47,8 +47,8 @@ export async function withoutOpenedPorts(
   });
 }
 
-/** One warning for each guard that a site has now, and lacks in the backup. */
-export async function lostGuardLines(
+/** One sentence for each guard that a site has now, and lacks in the backup. */
+export async function lostGuards(
   client: RawClient,
   namespace: string,
   objects: readonly RestoredObject[],
@@ -57,7 +57,7 @@ export async function lostGuardLines(
   if (saved.length === 0) return [];
   const present = await itemsAt(client, `/apis/networking.k8s.io/v1/namespaces/${namespace}/ingresses`);
   const kept = present.filter(({ metadata }) => !saved.some((each) => each.metadata.name === metadata.name));
-  return guardLosses(present, [...saved, ...kept]).map((loss) => `Warning: with the backup's settings, ${loss}.`);
+  return guardLosses(present, [...saved, ...kept]);
 }
 
 const itemsAt = async (client: RawClient, path: string): Promise<KubeObject[]> =>

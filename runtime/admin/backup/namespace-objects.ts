@@ -1,15 +1,16 @@
 // Decides which objects of a namespace come back from a backup, and as what. Under another name they are a copy, which
-// must not act as the original: nothing in it runs, and it takes no domain or address.
+// must not act as the original: nothing in it runs, it takes no domain or address, and it connects to nothing outside.
 
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { at, listAt, textAt, withAt, withoutAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
-import type { KubeObject, Pod } from '../../../cluster/objects/types.ts';
+import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import { taskLabel } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { writesDns } from '../../../cluster/objects/network/zone.ts';
 import { isClosingPolicy } from '../../../cluster/objects/network/closed-namespace.ts';
+import { usesKeptTransport } from '../../../cluster/objects/network/kept-connections.ts';
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
@@ -17,6 +18,7 @@ import { managedByLabel, manager } from '../deploy/translate/context.ts';
 import { shoalKey, withRestoredKeys } from '../../../cluster/objects/keys.ts';
 import { withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
 import { isStoredRecord } from '../deploy/variables/stored.ts';
+import { copyBoundaryFor } from './copy-boundary.ts';
 
 export interface RestoredObject {
   /** As the backup has it. */
@@ -75,7 +77,7 @@ export function namespaceObjects(state: State, source: string, target: string): 
   const wanted = all
     .filter((object) => !isDerived(state, object) && !writesDns(object))
     .sort((a, b) => rank(a) - rank(b));
-  const objects = wanted
+  const objects = [...(isCopy ? copyBoundaryFor(wanted) : []), ...wanted]
     .filter((object) => !(isCopy && actsAsOriginal(object)))
     .flatMap((saved): RestoredObject | [] => {
       const resource = registryOf(state).byGroupKind(saved.apiVersion, saved.kind);
@@ -128,6 +130,9 @@ function renewed(state: State, saved: KubeObject, namespace: string): KubeObject
   const object = withAt(withoutAt(base, 'status'), 'metadata', { name, namespace, labels, annotations });
   if (textAt(object, 'type') === 'kubernetes.io/service-account-token')
     return withoutKeys(withoutAt(object, 'data'), 'metadata.annotations', /service-account\.uid$/);
+  // A Traefik without this transport wouldn't serve the Service. A cluster that has it sets the annotation again.
+  if (object.kind === 'Service' && usesKeptTransport(object as Service))
+    return withoutKeys(object, 'metadata.annotations', /^traefik\..*\/service\.serverstransport$/);
   if (object.kind !== 'Job' || !isBuiltIn(object) || at(object, 'spec.manualSelector') === true) return object;
   const withoutUid = withoutKeys(withoutAt(object, 'spec.selector'), 'metadata.labels', /controller-uid$/);
   return withoutKeys(withoutUid, 'spec.template.metadata.labels', /controller-uid$/);

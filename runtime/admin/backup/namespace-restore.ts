@@ -10,7 +10,8 @@ import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
 import { claimText, isFinished } from '../../../cluster/objects/records/backups/volume-task.ts';
 import { createIn } from '../../client/requests.ts';
 import { refuseNewerWorkloads, switchClaims } from './namespace-switch.ts';
-import { lostGuardLines, withoutOpenedPorts } from './exposure.ts';
+import { lostGuards, withoutOpenedPorts } from './exposure.ts';
+import { copyBoundaryLines } from './copy-boundary.ts';
 import { removeNewerSchedules } from './newer-schedules.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { GroupRequest, RestoreRequest } from '../../../cluster/state/volumes/volume-listing.ts';
@@ -46,8 +47,14 @@ export interface Restore {
   readonly print: Print;
 }
 
-/** `beforeChanges` runs once everything is known to be restorable, and may reject to stop there. */
-export async function restoreInto(restore: Restore, beforeChanges: () => Promise<void>): Promise<void> {
+/**
+ * `beforeChanges` runs once everything is known to be restorable, and may reject to stop there. It gets a sentence for
+ * each guard that a site would lose.
+ */
+export async function restoreInto(
+  restore: Restore,
+  beforeChanges: (guardLosses: readonly string[]) => Promise<void>,
+): Promise<void> {
   const { client, opened, source, target } = restore;
   const { objects: asSaved, leftOut } = namespaceObjects(opened.backup.state, source, target);
   const objects = restore.isOwn ? asSaved : await withoutOpenedPorts(client, target, asSaved, restore.print);
@@ -57,8 +64,7 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   const failures: string[] = [];
   const group = restore.isOwn ? null : await planInPlace(restore, objects, claims);
   const variables = await find(client, `/api/v1/namespaces/${target}/secrets/${storedSecretName}`);
-  for (const line of await lostGuardLines(client, target, objects)) restore.print(line);
-  await beforeChanges();
+  await beforeChanges(await lostGuards(client, target, objects));
   async function putObjects(): Promise<KubeObject[]> {
     if (!restore.isOwn) await removeNewerSchedules(client, target, opened.backup.state, restore.print);
     const stored = await putBack(restore, objects, claims, failures);
@@ -86,6 +92,7 @@ export async function restoreInto(restore: Restore, beforeChanges: () => Promise
   const claimCount = claims.length === 1 ? '1 claim' : `${claims.length} claims`;
   restore.print(`Restored namespace ${target}: ${objects.length} objects and ${claimCount}.`);
   if (source === target) return;
+  for (const line of copyBoundaryLines(savedObjects, target)) restore.print(line);
   const isProject = get(opened.backup.state, objectKey(resources.configMaps, source, manager)) !== null;
   restore.print(
     isProject

@@ -20,6 +20,7 @@ import type { RawClient } from '../../client/requests.ts';
 import { watchVolumes } from '../../client/volume-tasks.ts';
 import { deletionAdvice, downloadWatch, tasksPath } from './claim-restore.ts';
 import type { Print } from './claim-restore.ts';
+import { wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
 
 /**
  * Switches claims to restored volumes. `putObjects` restores the API objects and returns them; pass null to restore
@@ -86,7 +87,7 @@ export async function refuseNewerWorkloads(
       const { name } = workload.metadata;
       // The restore removes a project's newer schedules itself.
       if (resource === resources.cronJobs && isOfProject(workload)) continue;
-      const isStopped = at(workload, 'spec.replicas') === 0 || at(workload, 'spec.suspend') === true;
+      const isStopped = wantsNoPods(workload) || at(workload, 'spec.suspend') === true;
       if (isStopped || get(saved, objectKey(resourceName(resource), namespace, name)) !== null) continue;
       if (claims.some((claim) => claimNamesOf(podOf(workload, claim)).includes(claim)))
         newer.push(`${resource.split('/')[1]}/${name}`);

@@ -192,9 +192,21 @@ async function planTurn(site: ChoreContext, host: Host): Promise<Turn> {
   const stored = await site.api.get<Node>(nodeNamed(node));
   const hasBegun = stored !== null && isCordonedByChore(stored);
   const rank = problemOf(status, node) === null && !hasBegun ? withClaims.length * 2 + Number(leads) : -1;
+  const loss = await dataLossOf(site, node);
+  if (loss !== null) throw new Error(`nothing was changed, because ${loss}`);
   const outages = await outagesOf(site, node);
   const warnings = await drainNotes(site, { node, staying: await stayingOn(site, node) });
   return { host, rank, outages, warnings };
+}
+
+/**
+ * What a reboot would destroy. `--allow-outage` doesn't accept that, since every reboot of a small cluster needs it. A
+ * node that is down loses its pods anyway, and the reboot may be its cure.
+ */
+async function dataLossOf(site: ChoreContext, node: string): Promise<string | null> {
+  const lost = (await dependenciesOn(site, node)).filter(({ isLostOnStop }) => isLostOnStop);
+  if (lost.length === 0 || problemOf(await statusOf(site), node) !== null) return null;
+  return `a reboot of ${node} would destroy data. ${lost.map(({ message, fix }) => `${message} ${fix}`).join(' ')}`;
 }
 
 /** A drain fetches the images that it needs while the node is still up, and data that no claim uses stops nothing. */
@@ -336,6 +348,7 @@ async function newRisk(site: ChoreContext, { host: { node }, outages }: Turn): P
   return (
     obstacleTo(await statusOf(site), node) ??
     (await unsyncedCopies(site, node))[0]?.why ??
+    (await dataLossOf(site, node)) ??
     (added ? `more depends on ${node} than planned: ${added.message}` : null)
   );
 }

@@ -215,7 +215,9 @@ async function drainAndRemove(
     if (unplanned.length > 0) await askToStop(unplanned.map(({ message, fix }) => `${message} ${fix}`).join('\n'));
     warned.push(...unplanned);
     await insist(site, () => unstoredPoint(site, node));
-    await drain(site, { node, staying }).catch((cause: Error) =>
+    // A database that was found after the plan stays too. The cluster then refuses the removal.
+    const fragile = (await dependenciesOn(site, node)).filter(({ isLostOnStop }) => isLostOnStop);
+    await drain(site, { node, staying: [...staying, ...fragile] }).catch((cause: Error) =>
       cause instanceof LockLost
         ? Promise.reject(cause)
         : askToStop(`Not every pod has left ${node}: ${clause(cause.message)}.`),

@@ -11,6 +11,8 @@ export interface Step {
   readonly lines: readonly string[];
   readonly consent?: Consent | undefined;
   run(): Promise<void>;
+  /** Whether an earlier step has done a part of this one. */
+  hasBegun?(): boolean;
 }
 
 /** For what `--yes` doesn't cover: the user answers a question of its own, or passes its flag. */
@@ -35,17 +37,23 @@ export interface Dialogue {
 export async function runSteps(offered: readonly Step[], dialogue: Dialogue): Promise<void> {
   const steps = await agreeOn(offered, dialogue);
   for (const [index, step] of steps.entries()) {
-    const rest = steps.slice(index + 1).flatMap(({ machine, lines }) => (lines.length > 0 && machine) || []);
-    await on(step.machine, step.run, rest.length > 0 ? `\nNot changed: ${rest.join(', ')}.` : '');
+    await on(step.machine, step.run, () => describeRest(steps.slice(index + 1)));
   }
 }
 
+/** The lines that say which machines a failure has left behind. */
+function describeRest(steps: readonly Step[]): string {
+  const rest = steps.filter(({ machine, lines }) => machine !== undefined && lines.length > 0);
+  const groups = Map.groupBy(rest, (step) => (step.hasBegun?.() === true ? 'Not finished' : 'Not changed'));
+  return [...groups].map(([title, own]) => `\n${title}: ${own.map(({ machine }) => machine).join(', ')}.`).join('');
+}
+
 /** Names the machine in the error of `work`. */
-export async function on<T>(machine: string | undefined, work: () => T | Promise<T>, more = ''): Promise<T> {
+export async function on<T>(machine: string | undefined, work: () => T | Promise<T>, more = () => ''): Promise<T> {
   try {
     return await work();
   } catch (cause) {
-    throw new Error(`${machine === undefined ? '' : `${machine}: `}${messageOf(cause)}${more}`, { cause });
+    throw new Error(`${machine === undefined ? '' : `${machine}: `}${messageOf(cause)}${more()}`, { cause });
   }
 }
 

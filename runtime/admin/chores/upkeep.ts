@@ -113,7 +113,7 @@ async function ingressUpdate(site: ChoreContext): Promise<Step[]> {
   if (installed === null) return [];
   if (!installed.isOutdated) return unfinishedIngressUpdate(site);
   const lines = [`update the ingress to this release's settings, with the image ${installed.image}`];
-  return [{ lines, run: async () => void (await updateIngress(site.api, waitOf(site))) }];
+  return [{ lines, run: async () => void (await updateIngress(site.api, waitOf(site), site.print)) }];
 }
 
 /** Old pods keep serving while a new one can't start, so only this shows that an earlier run did not finish. */

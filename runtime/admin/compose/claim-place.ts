@@ -26,6 +26,8 @@ export interface ClaimAccess {
   readonly title: string;
   /** The pod spec of a service that mounts it. A new volume is created where that service can run. */
   readonly user: unknown;
+  /** The pod's annotations for the GPUs that this service needs. */
+  readonly gpuPlacement?: Readonly<Record<string, string>>;
   /** The project's claims that exist. */
   readonly existing: ReadonlySet<string>;
   readonly signal: AbortSignal;
@@ -45,7 +47,8 @@ export async function withClaimPlace<T>(
 ): Promise<T> {
   const { client, namespace } = project;
   const labels = { [managedByLabel]: manager, [oneOffLabel]: 'data' };
-  const manifest = { ...podKind, metadata: { name: 'shoal-data', namespace, labels }, spec: specOf(access) };
+  const metadata = { name: 'shoal-data', namespace, labels, annotations: access.gpuPlacement ?? {} };
+  const manifest = { ...podKind, metadata, spec: specOf(access) };
   const finished = new AbortController();
   await removePod(client, manifest);
   await client.create(manifest);

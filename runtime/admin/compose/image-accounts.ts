@@ -13,8 +13,9 @@ import { podProgram } from './project.ts';
 import type { LiveProject } from './project.ts';
 import { podKind } from '../deploy/live/installed.ts';
 import { manager } from '../deploy/translate/context.ts';
-import { containerIn } from '../deploy/translate/deployed.ts';
+import { gpuPlacementOf, limitsWithoutGpu } from '../deploy/translate/gpus.ts';
 import { moverInstaller, moverMount, moverPath, moverVolume } from '../deploy/translate/mover.ts';
+import { affinityBeside } from '../deploy/translate/replica-limit.ts';
 
 const kindsByFile = new Map([
   ['passwd', 'user'],
@@ -31,19 +32,20 @@ export async function readAccounts(
 ): Promise<Record<string, number>> {
   const { client, namespace } = cluster,
     { signal } = new AbortController();
-  const resources = { limits: at(containerIn(workload), 'resources.limits'), requests: { cpu: '0', memory: '0' } };
+  const resources = { limits: limitsWithoutGpu(workload), requests: { cpu: '0', memory: '0' } };
   const manifest = {
     ...podKind,
     metadata: {
       name: `${manager}-users-${computer().randomUUID().slice(0, 8)}`,
       namespace,
       labels: { [oneOffLabel]: 'data' },
+      annotations: gpuPlacementOf(workload),
     },
     spec: {
       restartPolicy: 'Never',
       automountServiceAccountToken: false,
       nodeSelector: at(workload, 'spec.template.spec.nodeSelector'),
-      affinity: at(workload, 'spec.template.spec.affinity'),
+      affinity: affinityBeside(workload),
       initContainers: [{ ...moverInstaller, resources }],
       containers: [
         {

@@ -6,20 +6,23 @@ import type { Job } from '../../../cluster/objects/kinds/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../cluster/objects/types.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
-import { until, within } from '../../client/waiting.ts';
+import { waitNotices } from '../../client/progress.ts';
 import { kinds, podKind, replicaSetKind, write } from '../deploy/live/installed.ts';
 import { hasOneOff } from '../deploy/releases/migrations.ts';
 import { readReleases } from '../deploy/releases/release-store.ts';
 import { codeOrderOf, currentUnits, releaseAt } from '../deploy/releases/releases.ts';
 import type { Releases } from '../deploy/releases/releases.ts';
-import { mayRun, podsOf, startWorkload, stopWorkload } from '../deploy/live/stop.ts';
+import { isWorthAwaiting, mayRun, partsOf, podsOf, startWorkload, stopWorkload } from '../deploy/live/stop.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
 import { jobVerdict, rolloutVerdict } from '../deploy/live/verdict.ts';
 import type { Verdict } from '../deploy/live/verdict.ts';
+import { untilChanged } from '../deploy/live/watching.ts';
 import { removePartialCopies } from './claim-place.ts';
 import { labelsOf, refuseUnfinishedImports, servicesOf } from './project.ts';
 import type { LiveProject, LiveService } from './project.ts';
+import { isDaemonSet, isServer } from '../../../cluster/objects/records/projects/servers.ts';
+import { notesOf } from '../deploy/translate/deployed.ts';
 
 const pollMs = 500;
 /** As long as `shoal deploy` waits for a service by default. */
@@ -70,11 +73,21 @@ export async function stopServices(
     after = await dependenciesOf(project);
   /** A Job stays, so that it can be started again. */
   async function halt(workload: KubeObject): Promise<void> {
-    if (workload.kind === 'Deployment') return stopWorkload(client, workload);
+    const { name } = workload.metadata;
+    const notice = waitNotices();
+    function waiting(waitedMs: number, { spec }: Pod): void {
+      const seconds = Math.min(graceSeconds ?? Infinity, spec.terminationGracePeriodSeconds ?? 30);
+      notice(waitedMs, `${name}: stopping, which may take up to ${seconds} s`);
+    }
+    if (isServer(workload)) return stopWorkload(client, workload, startMsMax, waiting);
     if (endOf(workload as Job) === null) await client.patch(workload, { spec: { suspend: true } });
-    const hasStopped = async (): Promise<boolean> => !(await podsNow(project, workload)).some(mayRun);
-    if (!(await within({ pollMs, timeoutMs: startMsMax }, hasStopped)))
-      throw new Error(`${workload.metadata.name} has not stopped; see \`shoal status\`, and try again`);
+    await untilChanged(client, partsOf(workload), { pollMs }, async (waitedMs) => {
+      const left = (await podsNow(project, workload)).find(mayRun);
+      if (left === undefined) return true;
+      if (waitedMs() >= startMsMax) throw new Error(`${name} has not stopped; see \`shoal status\`, and try again`);
+      waiting(waitedMs(), left);
+      return false;
+    });
   }
   async function hurry(workload: KubeObject, halting: Promise<void>): Promise<void> {
     const isOver = halting.then(Boolean, Boolean).then(() => true);
@@ -97,7 +110,10 @@ export async function stopServices(
           return graceSeconds === undefined ? [halting] : [halting, hurry(workload, halting)];
         }),
       );
-      if (workloads.length > 0) done(`${name}: stopped`);
+      const lost = await Promise.all(workloads.filter(isDaemonSet).map((workload) => podsNow(project, workload)));
+      const nodes = [...new Set(lost.flat().flatMap((pod) => (mayRun(pod) && pod.spec.nodeName) || []))];
+      const exception = nodes.length === 0 ? '' : `; on ${nodes.sort().join(', ')} it stops when the node returns`;
+      if (workloads.length > 0) done(`${name}: stopped${exception}`);
     },
   );
 }
@@ -118,7 +134,7 @@ export async function withDependencies(project: LiveProject, services: readonly 
 export async function withFollowers(project: LiveProject, services: readonly LiveService[]): Promise<LiveService[]> {
   const [after, all] = await Promise.all([dependenciesOf(project), servicesOf(project)]);
   const labels = new Set(services.map(({ label }) => label));
-  const running = all.filter(({ pods }) => pods.some(mayRun));
+  const running = all.filter(({ pods }) => pods.some(isWorthAwaiting));
   for (const label of labels)
     for (const other of running)
       if (after(other.label).some(({ name, restarts }) => restarts && name === label)) labels.add(other.label);
@@ -131,14 +147,16 @@ export async function startServices(
   services: readonly LiveService[],
   done: (text: string) => void,
 ): Promise<void> {
-  await refuseUnfinishedImports(project, services);
-  const { items: claims } = await project.client.list(kinds.claim, { namespace: project.namespace });
+  const [{ items: claims }, releases] = await Promise.all([
+    project.client.list(kinds.claim, { namespace: project.namespace }),
+    readReleases(project.client, project.namespace),
+    refuseUnfinishedImports(project, services),
+  ]);
   await removePartialCopies(
     project,
     services.flatMap(({ workloads }) => workloads),
     claims,
   );
-  const releases = await readReleases(project.client, project.namespace);
   const after = dependenciesIn(releases);
   const needs = (service: LiveService, other: LiveService): boolean =>
     after(service.label).some(({ name, needsHealth }) => name === other.label && needsHealth);
@@ -160,6 +178,8 @@ export async function startServices(
 
 /** A one-off runs only under its own release, and so not while the project is between two that differ in it. */
 export function whyNotRun(workload: KubeObject, all: Releases): string | undefined {
+  if (notesOf(workload)?.job !== undefined) return 'it is a job';
+  if (notesOf(workload)?.hookOf !== undefined) return 'only a deployment runs a hook';
   if (workload.kind !== 'Job' || all.releases.length === 0) return undefined;
   const isCurrent = hasOneOff(currentUnits(all), workload);
   const target = releaseAt(all, all.operation?.target);
@@ -175,7 +195,7 @@ async function start(project: LiveProject, workload: KubeObject): Promise<void> 
   const { client } = project,
     live = await client.get(workload);
   if (live === null) return;
-  if (workload.kind === 'Deployment') await startWorkload(client, live as Deployment);
+  if (isServer(workload)) await startWorkload(client, live as Deployment);
   else if (endOf(live as Job) !== null) await write(client, copyOfJob(live));
   else if (at(live, 'spec.suspend') === true) await client.patch(live, { spec: { suspend: false } });
 }
@@ -194,7 +214,8 @@ export function copyOfJob(live: KubeObject): Manifest {
 
 async function untilUp(project: LiveProject, workload: KubeObject, mustComplete: boolean): Promise<Verdict> {
   const { client, namespace } = project;
-  return until<Verdict>({ pollMs }, async (waitedMs) => {
+  const notice = waitNotices();
+  return untilChanged<Verdict>(client, partsOf(workload), { pollMs }, async (waitedMs) => {
     const live = await client.get(workload);
     if (live === null) return { state: 'failed', text: `its ${workload.kind} was deleted meanwhile` };
     const { items: sets } = await client.list<ReplicaSet>(replicaSetKind, { namespace });
@@ -203,6 +224,8 @@ async function untilUp(project: LiveProject, workload: KubeObject, mustComplete:
     const verdict = isJob ? jobVerdict(live as Job, pods) : rolloutVerdict(live as Deployment, sets, pods);
     if (isJob && !mustComplete && verdict.isRunning === true) return { ...verdict, state: 'done' };
     if (verdict.state === 'done' || verdict.state === 'failed' || waitedMs() > startMsMax) return verdict;
+    const text = verdict.isReady === true ? 'checking that it stays ready' : verdict.text;
+    notice(waitedMs(), `${workload.metadata.name}: ${text}`);
     return undefined;
   });
 }

@@ -2,10 +2,12 @@
 
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { Client, ObjectInput } from '../../../sdk/client.ts';
-import { until, within } from '../../client/waiting.ts';
+import { computer } from '../../client/computer.ts';
+import { waitNotices } from '../../client/progress.ts';
 import { podKind } from '../deploy/live/installed.ts';
 import { listIfAllowed, nodeKind } from '../deploy/preflight/preflight.ts';
 import { mayRun } from '../deploy/live/stop.ts';
+import { untilChanged, watchOf } from '../deploy/live/watching.ts';
 import { runtimeObstacle } from '../deploy/preflight/unplaceable.ts';
 
 /** `run` or `data`. Such a pod has no service label, so no Service sends it requests. */
@@ -16,6 +18,9 @@ const pollMs = 300;
 const startMsMax = 10 * 60_000;
 /** A pull is retried after 10 s and 30 s. */
 const stuckMsMax = 40_000;
+
+/** In a script, the standard error of `compose run` is that of its command. */
+const terminalNotices = (): ReturnType<typeof waitNotices> => waitNotices(computer().process.stderr.isTTY === true);
 
 export async function listOneOffs(client: Client, namespace: string): Promise<Pod[]> {
   return (await client.list<Pod>(podKind, { namespace, labelSelector: oneOffLabel })).items;
@@ -31,7 +36,8 @@ export async function untilStarted(
 ): Promise<Pod> {
   let fineMs = 0;
   let hasCheckedRuntimes = false;
-  return until({ pollMs }, async (waitedMs) => {
+  const notice = terminalNotices();
+  return untilChanged(client, [watchOf(created)], { pollMs }, async (waitedMs) => {
     signal.throwIfAborted();
     const pod = await client.get<Pod>(created);
     if (pod === null) throw new Error(`the pod ${created.metadata.name} was deleted`);
@@ -53,7 +59,8 @@ export async function untilStarted(
       if (obstacle !== null) throw new Error(`the pod ${pod.metadata.name} did not start: ${obstacle}`);
     }
     const reason = unplaced?.message ?? state?.message ?? '';
-    if (reason !== '') waiting(reason);
+    if (reason === '') notice(waitedMs(), `Waiting until the pod ${pod.metadata.name} has started.`);
+    else waiting(reason);
     if (!/Err|BackOff|Invalid/.test(state?.reason ?? '')) fineMs = waitedMs();
     if (waitedMs() - fineMs > stuckMsMax || waitedMs() > startMsMax)
       throw new Error(`the pod ${pod.metadata.name} did not start: ${reason || 'see `shoal status`'}`);
@@ -64,6 +71,13 @@ export async function untilStarted(
 /** Waits until the pod is gone, since until then it may write to its volumes. */
 export async function removePod(client: Client, pod: ObjectInput): Promise<void> {
   await client.delete(pod);
-  const isGone = await within({ pollMs, timeoutMs: startMsMax }, async () => (await client.get(pod)) === null);
-  if (!isGone) throw new Error(`the pod ${pod.metadata.name} has not stopped; see \`shoal status\`, and try again`);
+  const { name } = pod.metadata;
+  const notice = terminalNotices();
+  await untilChanged(client, [watchOf(pod)], { pollMs }, async (waitedMs) => {
+    if ((await client.get(pod)) === null) return true;
+    if (waitedMs() >= startMsMax)
+      throw new Error(`the pod ${name} has not stopped; see \`shoal status\`, and try again`);
+    notice(waitedMs(), `Waiting until the pod ${name} has stopped.`);
+    return false;
+  });
 }

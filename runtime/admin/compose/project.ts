@@ -12,7 +12,7 @@ import { projectClient } from '../deploy/live/client.ts';
 import { openCompose, readOutlineIfComplete } from '../deploy/compose/compose.ts';
 import type { Compose, ComposeFlags } from '../deploy/compose/compose.ts';
 import { namespaceFor } from '../deploy/live/history.ts';
-import { kinds, podKind, serviceOf, workloadsIn } from '../deploy/live/installed.ts';
+import { kinds, podKind, serviceOf, workloadsIn, listKind } from '../deploy/live/installed.ts';
 import { podsOf } from '../deploy/live/stop.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import { claimsNamedBy, guestsOf } from '../deploy/translate/deployed.ts';
@@ -86,11 +86,11 @@ async function locate(
 /** The services that `names` lists, or all that are deployed. One that is only in the file has no workloads. */
 export async function servicesOf(project: LiveProject, names: readonly string[] = []): Promise<LiveService[]> {
   const { client, namespace, file } = project;
-  const [deployments, jobs] = await Promise.all(
-    [kinds.deployment, kinds.job].map((kind) => client.list(kind, { namespace })),
+  const owners = await Promise.all(
+    [kinds.deployment, kinds.daemonSet, kinds.job].map((kind) => listKind(client, kind, namespace)),
   );
   const { items: pods } = await client.list<Pod>(podKind, { namespace });
-  const all = workloadsIn([...(deployments?.items ?? []), ...(jobs?.items ?? [])]);
+  const all = workloadsIn(owners.flat());
   const deployed = new Set(all.flatMap(labelsOf)),
     inFile = Object.keys(file?.services ?? {});
   for (const name of names) {

@@ -13,6 +13,7 @@ import { managedByLabel, manager, runOfLabel } from '../deploy/translate/context
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containersPath, notesOf } from '../deploy/translate/deployed.ts';
 import { moverInstaller, moverMount, moverPath, moverVolume } from '../deploy/translate/mover.ts';
+import { affinityBeside } from '../deploy/translate/replica-limit.ts';
 import { oneOffLabel } from './one-off-pod.ts';
 import { runVolumesOf } from './run-volumes.ts';
 import type { VolumeFacts } from './run-volumes.ts';
@@ -95,6 +96,7 @@ export async function runPodOf(workload: unknown, settings: RunSettings): Promis
       ...fieldsOf(spec),
       // With the service's host name, the command would take itself for the service.
       hostname: undefined,
+      affinity: affinityBeside(workload),
       restartPolicy: 'Never',
       ...cleanupTolerations(spec, volumes),
       containers: [container],
@@ -112,6 +114,13 @@ function cleanupTolerations(spec: unknown, volumes: readonly unknown[]): object 
   if (volumes.every((volume) => at(volume, 'persistentVolumeClaim') === undefined)) return {};
   const toleration = { key: 'node.kubernetes.io/disk-pressure', operator: 'Exists', effect: 'NoSchedule' };
   return { tolerations: [...listAt(spec, 'tolerations'), toleration] };
+}
+
+export function refuseManualRun(workload: unknown): void {
+  if (notesOf(workload)?.job === 'scheduled')
+    throw new Error(
+      `the job ${textAt(workload, 'metadata.name')} has \`manual: false\`, so it runs only on its schedule`,
+    );
 }
 
 export const guestCannotRun = (service: string): string =>

@@ -1,11 +1,11 @@
 // Finds the containers that a project's services have had, and reads their logs line by line.
 
-import type { IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { keptLogsPath } from '../../../cluster/protocol/kept-logs.ts';
 import type { ProjectHistory, Run } from '../../../cluster/protocol/kept-logs.ts';
 import { ApiError } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
+import type { Response } from '../../client/exchange.ts';
 import { openStream } from '../../client/transport.ts';
 import { mayRun } from '../deploy/live/stop.ts';
 import { containerOf } from './project.ts';
@@ -105,18 +105,14 @@ export async function* readLines(project: LiveProject, source: LogSource, range:
   if (rest !== '') yield [parse(rest)];
 }
 
-async function open(
-  { endpoint }: LiveProject,
-  path: string,
-  { sinceMs, tail, follow }: LineRange,
-): Promise<IncomingMessage> {
+async function open({ endpoint }: LiveProject, path: string, { sinceMs, tail, follow }: LineRange): Promise<Response> {
   const query = new URLSearchParams({
     follow: `${follow === true}`,
     ...(sinceMs !== undefined && { sinceTime: new Date(sinceMs).toISOString().replace(/\.\d+/, '') }),
     ...(tail !== undefined && { tailLines: `${tail}` }),
   });
   // Time out only while connecting. When a log is followed, the server sends nothing until the first line is logged.
-  const response = await openStream(endpoint, `${path}&${query}`, { connectMs, silenceMs: 0 });
+  const response = await openStream(endpoint, `${path}&${query}`, { connectMs, silenceMs: 0, isShared: true });
   if (response.statusCode === 200) return response;
   throw new Error(((await json(response)) as { message: string }).message);
 }

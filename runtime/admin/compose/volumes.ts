@@ -15,6 +15,7 @@ import { lookAround, withAnswers } from '../deploy/prepare.ts';
 import { objectName } from '../deploy/translate/context.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import { containerIn, viewsOf } from '../deploy/translate/deployed.ts';
+import { gpuPlacementOf } from '../deploy/translate/gpus.ts';
 import { isNfs } from '../deploy/translate/nfs.ts';
 import { cleanPath, isBelow, spelled } from '../deploy/translate/paths.ts';
 import { imageNameOf } from '../deploy/translate/project.ts';
@@ -30,6 +31,7 @@ export interface ProjectVolume {
   readonly manifest: Manifest | undefined;
   /** The pod spec of a service that mounts it. */
   readonly user: unknown;
+  readonly gpuPlacement: Readonly<Record<string, string>>;
   readonly home: Home;
   /** Only services of profiles that are not active mount it. */
   readonly isOptional: boolean;
@@ -111,7 +113,17 @@ export async function projectVolumes(
             `${service} has ${names[0]} at ${target} only because the file once mounted it there; add that mount, or a new container of Compose gets an empty volume`,
           );
         const user = at(workload, 'spec.template.spec');
-        found.set(claim, { claim, home, user, manifest, isOptional: !(service in active.services), ...known, names });
+        const gpuPlacement = gpuPlacementOf(workload);
+        found.set(claim, {
+          claim,
+          home,
+          user,
+          gpuPlacement,
+          manifest,
+          isOptional: !(service in active.services),
+          ...known,
+          names,
+        });
       }
   }
   const depthOf = ({ manifest }: ProjectVolume): number =>

@@ -5,7 +5,7 @@ import { ApiError } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { listInstalled, workloadsIn } from '../deploy/live/installed.ts';
 import { listCronJobs } from '../deploy/live/schedules.ts';
-import { leftoversOf, outdatedSchedules, supersededIn, unusedClaims } from '../deploy/changes/leftovers.ts';
+import { isSpent, leftoversOf, outdatedSchedules, supersededIn, unusedClaims } from '../deploy/changes/leftovers.ts';
 import { deployedUnits } from '../deploy/releases/releases.ts';
 import type { Releases } from '../deploy/releases/releases.ts';
 import { stopWorkload } from '../deploy/live/stop.ts';
@@ -21,13 +21,13 @@ const secretUsers = [
   ['/apis/apps/v1', 'daemonsets'],
 ] as const;
 
-/** `after` are the releases once this one has succeeded. */
+/** `after` are the releases once this one has succeeded. Resolves with what it has removed. */
 export async function clearUp(
   client: Client,
   { plan, inFile, discarded = [] }: NextRelease,
   after: Releases,
   flags: DeployFlags,
-): Promise<void> {
+): Promise<KubeObject[]> {
   const { namespace } = plan;
   const removed: KubeObject[] = [];
   async function remove(objects: readonly KubeObject[]): Promise<void> {
@@ -45,7 +45,8 @@ export async function clearUp(
   await remove(outdatedSchedules(plan, cronJobs, inFile));
   await remove(outdated);
   for (const [service, objects] of [...departed].filter(([name]) => !inFile.includes(name))) {
-    const isRemoved = flags.prune === true || discarded.includes(service);
+    const isRemoved =
+      flags.prune === true || discarded.includes(service) || workloadsIn(objects).some((each) => isSpent(plan, each));
     await remove(isRemoved ? objects : supersededIn(plan, objects));
     computer().console.log(
       isRemoved
@@ -56,6 +57,7 @@ export async function clearUp(
   const remaining = installed.filter((object) => !removed.includes(object));
   for (const name of unusedClaims(remaining, deployedUnits(after)))
     computer().console.log(`No service mounts the volume ${name}. It keeps its data.`);
+  return removed;
 }
 
 function listSecretUsers(client: Client, namespace: string): Promise<unknown[]> {

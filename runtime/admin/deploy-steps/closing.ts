@@ -7,7 +7,7 @@ import { closedLabel, reachesAllLabel } from '../../../cluster/objects/network/c
 import { parseMembers } from '../../../cluster/objects/network/shared-networks.ts';
 import type { NetworkMember } from '../../../cluster/objects/network/shared-networks.ts';
 import { deployFactsPath } from '../../../cluster/state/projects/deploy-facts.ts';
-import type { Neighbours } from '../../../cluster/state/projects/deploy-facts.ts';
+import type { Isolation, Neighbours } from '../../../cluster/state/projects/deploy-facts.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { computer } from '../../client/computer.ts';
 import { readChoices, remember } from '../deploy/live/choices.ts';
@@ -44,14 +44,25 @@ export async function planClosing(client: Client, next: NextRelease, flags: Depl
     if (isForRun !== true) warn(`a deployment doesn't close ${namespace} to other projects yet. That needs ${need}`);
     return stays;
   }
-  const { isDue = false, isInUse = false, hasNeighbours = false, isEnforced = true } = facts.isolation ?? {};
-  const asks = isInUse && hasNeighbours && !hasBoundaries;
+  const { isDue = false, hasNeighbours = false, isEnforced = true, routeGrants = [] } = facts.isolation ?? {};
+  const asks = needsConsent(facts.isolation, hasBoundaries);
   if (!isDue || (asks && isForRun === true)) return stays;
   if (hasNeighbours) await warnOfLimits(client, next, isEnforced);
   if (!asks) return { closes: true, losses: [] };
-  const losses = closingLosses(namespace, await client.request('GET', `${deployFactsPath}/${namespace}/neighbours`));
+  const losses = [
+    ...closingLosses(namespace, await client.request('GET', `${deployFactsPath}/${namespace}/neighbours`)),
+    ...routeGrants.map(
+      (grant) =>
+        `routes of other namespaces would still lead into ${namespace}; to end them, delete its ReferenceGrant ${grant}`,
+    ),
+  ];
   if (flags.dryRun === true) computer().console.log(['This needs your consent:', ...losses].join('\n  '));
   return { closes: true, losses };
+}
+
+function needsConsent(isolation: Isolation | undefined, hasBoundaries: boolean): boolean {
+  const { isInUse = false, hasNeighbours = false, routeGrants = [] } = isolation ?? {};
+  return (isInUse && hasNeighbours && !hasBoundaries) || routeGrants.length > 0;
 }
 
 /** Closing needs a pod network, and a closed project admits only Shoal's own ingress. */

@@ -36,6 +36,7 @@ import { warn } from './report.ts';
 import { settleDataRollback } from './restore-point.ts';
 import type { Rollback } from './rollback.ts';
 import { isRunInProgress } from '../../../cluster/objects/records/projects/schedules.ts';
+import { isServer } from '../../../cluster/objects/records/projects/servers.ts';
 
 export interface DataPlan {
   readonly point: PointSummary;
@@ -118,7 +119,7 @@ export function describeDataRollback(rollback: Rollback, plan: DataPlan): string
 /** The Deployments outside the target that ran when its point was taken. */
 function resumedBy({ store, target }: Rollback, { recorded, installed }: DataPlan): string[] {
   const all = store.get();
-  const deployments = workloadsIn(installed).filter(({ kind }) => kind === 'Deployment');
+  const deployments = workloadsIn(installed).filter(isServer);
   const newer = all.releases.filter(({ number }) => number >= target.number).flatMap(({ units }) => units);
   function ranThen(workload: KubeObject): boolean {
     const { name } = workload.metadata;
@@ -152,7 +153,7 @@ export async function rollBackData(
     await cancelAbandonedRestore(rollback);
   }
   const workloads = workloadsIn(installed).filter((each) => each.kind !== 'Job' || isActive(each));
-  const running = workloads.filter((each) => each.kind === 'Deployment' && isActive(each));
+  const running = workloads.filter((each) => isServer(each) && isActive(each));
   const names = running.map(({ metadata }) => metadata.name);
   const begun = dataRollbackBegun(await withUnitsReached(rollback, installed), target.number, point.name, names);
   await store.save(isResumed ? undoPointTaken(begun, before.operation.undoPoint) : begun);

@@ -33,10 +33,11 @@ export function announceVolumes(newClaims: readonly Manifest[], choice: ClassCho
   }
   const isAnyReplicated = newClaims.some((claim) => textAt(claim, 'spec.storageClassName') === choice.className);
   if (choice.pair !== undefined && isAnyReplicated) computer().console.error(priceOf(choice.pair));
-  if (unreplicated.length > 0)
-    warn(
-      `${unreplicated.join(', ')}: not replicated, so the data depends on one node: ${choice.whyNot}. \`shoal volume move\` can replicate it later`,
-    );
+  if (unreplicated.length === 0) return;
+  const text = `${unreplicated.join(', ')}: not replicated, so the data depends on one node: ${choice.whyNot}. \`shoal volume move\` can replicate it later`;
+  // The owner of a single server expects no copy, and has no other choice.
+  if (choice.hasOneServer === true) computer().console.error(text);
+  else warn(text);
 }
 
 function priceOf({ soleVoter }: Pair): string {

@@ -54,7 +54,7 @@ import { runsIn } from '../deploy/translate/workload.ts';
 import type { Unit } from '../deploy/translate/workload.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
-import { createProgress } from '../../client/progress.ts';
+import { createProgress, waitNotices } from '../../client/progress.ts';
 import { clearUp } from './clear-up.ts';
 import { closeAndJoin, leaveNetworks, planClosing } from './closing.ts';
 import type { DeployFlags } from './flags.ts';
@@ -76,6 +76,7 @@ import {
 import { cronJobsOf } from '../deploy/translate/schedules.ts';
 import { pageHostsOf } from '../../../cluster/objects/network/site.ts';
 import { findStrayDatabases } from './stray-databases.ts';
+import { isServer } from '../../../cluster/objects/records/projects/servers.ts';
 
 export interface NextRelease extends Pick<Prepared, 'plan' | 'whole' | 'facts' | 'readImage' | 'choices'> {
   readonly store: ReleaseStore;
@@ -180,7 +181,12 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
   }
 
   await stopAbandonedJobs(client, next, before, flags);
-  const failure = await rollOutWithProgress(client, next, changes, { isQuiet, watch }, flags);
+  // The rollout ends only once the old pods have stopped, so the sites' checks wait only for the latest writes to spread.
+  let reroutedAtMs = -Infinity;
+  function onWritten(): void {
+    reroutedAtMs = computer().nowMs();
+  }
+  const failure = await rollOutWithProgress(client, next, changes, { isQuiet, watch, onWritten }, flags);
   await reportUpload({ client, namespace }, point);
   if (failure !== null) return fail(await symptomOf(failure, namespace, flags));
   const isNew = ({ name }: Unit): boolean => !deployedUnits(before).some((unit) => unit.name === name);
@@ -201,8 +207,10 @@ export async function release(client: Client, next: NextRelease, flags: DeployFl
     withWatchedPages(operationSucceeded(withEnd(next, store.get()), { ...own, now: timeNow() }), verdicts);
   if (!isForRun) {
     await resumeStopped(client, next, changes, flags);
-    await clearUp(client, next, ownsOperation ? succeeded() : store.get(), flags);
-    const broken = await checkRunning(client, next, { sites, watch, seen: verdicts }, flags);
+    const removed = await clearUp(client, next, ownsOperation ? succeeded() : store.get(), flags);
+    if (removed.some(({ kind }) => kind !== 'Secret')) onWritten();
+    const rerouted = sites.map((site) => ({ ...site, reroutedAtMs }));
+    const broken = await checkRunning(client, next, { sites: rerouted, watch, seen: verdicts }, flags);
     if (broken !== null) return fail(broken);
     await leaveNetworks(client, next, flags);
   }
@@ -424,7 +432,7 @@ async function rollOutWithProgress(
   client: Client,
   { plan, facts, unchanged = [], isForRun, rollbackTo }: NextRelease,
   changes: Changes & { forced: readonly string[] },
-  { isQuiet, watch }: { isQuiet: boolean; watch: ReleaseWatch },
+  { isQuiet, watch, onWritten }: { isQuiet: boolean; watch: ReleaseWatch; onWritten(): void },
   flags: DeployFlags,
 ): Promise<Failure | null> {
   const out = isForRun === true ? computer().process.stderr : computer().process.stdout;
@@ -436,16 +444,20 @@ async function rollOutWithProgress(
     for (const service of await watch.observe(pods))
       if (isForRun !== true) progress.note(`${service}: ${subject} takes requests after ${seconds} s`);
   }
+  // A line that wraps can't be rewritten.
+  const step = (text: string): void => progress.step(out.isTTY ? text.slice(0, (out.columns || 80) - 3) : text);
+  // In a script, the standard error of a `run` that changes nothing is that of its command.
+  const notice = waitNotices(out.isTTY === true);
   const failure = await rollOut(client, plan, {
     ...changes,
     installed: facts.installed,
     pods: facts.pods,
     unchanged,
     onPods,
+    onWritten,
     timeoutMs: flags.timeout,
     done: isQuiet ? () => undefined : progress.done,
-    // A line that wraps can't be rewritten.
-    step: (text) => progress.step(out.isTTY ? text.slice(0, (out.columns || 80) - 3) : text),
+    step: isQuiet ? (text) => notice(computer().nowMs() - startMs, text) : step,
     warn: (text) => progress.note(`warning: ${text}`),
   });
   if (failure !== null && out.isTTY) out.write('\n');
@@ -475,7 +487,7 @@ async function resumeStopped(
   // After a data rollback, those that share a volume are as they were when the point was taken.
   const displaced = kind === 'dataRollback' ? [] : [...stopFirst.values()].flat();
   for (const workload of workloadsIn(facts.installed)) {
-    if (workload.kind !== 'Deployment' || !resumes.includes(workload.metadata.name) || isActive(workload)) continue;
+    if (!isServer(workload) || !resumes.includes(workload.metadata.name) || isActive(workload)) continue;
     const isPruned = flags.prune === true && !inFile.includes(serviceOf(workload) ?? '');
     if (isPruned || findIn(planned, workload) || findIn(displaced, workload)) continue;
     await startWorkload(client, workload as Deployment);
@@ -496,7 +508,7 @@ async function compare(
   await Promise.all(
     plan.units.map(async ({ workload }) => {
       const existing = findIn(live, workload);
-      if (workload.kind !== 'Deployment' || existing === undefined || findIn(unchanged, workload)) return;
+      if (!isServer(workload) || existing === undefined || findIn(unchanged, workload)) return;
       if (await wouldRestart(client, workload, existing)) restarting.add(workload.metadata.name);
     }),
   );

@@ -4,6 +4,7 @@ import { stripVTControlCharacters, styleText } from 'node:util';
 import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { listAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
+import type { DomainStatus } from '../../../cluster/objects/network/domain.ts';
 import { routesOf } from '../../../cluster/objects/network/ingress.ts';
 import { isFromLabels } from '../../../cluster/objects/network/site.ts';
 import type { Client } from '../../../sdk/client.ts';
@@ -14,12 +15,15 @@ import { sharedAddressesOf } from '../deploy/changes/shared-addresses.ts';
 import type { Manifest } from '../deploy/translate/context.ts';
 import type { Plan } from '../deploy/translate/translate.ts';
 import { laggardOf } from '../deploy/live/verdict.ts';
+import { untilChanged, watchOf } from '../deploy/live/watching.ts';
+import { ahead } from '../../client/at-once.ts';
 import { computer } from '../../client/computer.ts';
-import { awaitDomains, describeDomain } from '../../client/domains.ts';
+import { awaitDomains, describeDomain, isUndecided } from '../../client/domains.ts';
+import { waitNotices } from '../../client/progress.ts';
 import { openClient } from '../../client/requests.ts';
 import type { ClientFlags } from '../../client/requests.ts';
-import { until } from '../../client/waiting.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
+import { portOrRange } from '../../../cluster/objects/network/service-claims.ts';
 
 const logLines = 20;
 /** The leader assigns an address within a second or two. */
@@ -42,14 +46,7 @@ export async function failureText(
       : await detailsOf(flags, pod, verdict.state === 'failed').catch((error: Error) => [
           `Can't read its log: ${error.message}`,
         ]);
-  const deployment = await client
-    .json('GET', `/apis/apps/v1/namespaces/${namespace}/deployments/${service}`)
-    .catch(() => null);
-  const {
-    readyReplicas = 0,
-    replicas = 0,
-    updatedReplicas = 0,
-  } = (deployment as { status?: Record<string, number> } | null)?.status ?? {};
+  const { readyReplicas = 0, replicas = 0, updatedReplicas = 0 } = await countsOf(client, namespace, service);
   return [
     `${service} failed: ${verdict.text}`,
     // Don't print the reason twice: for an unschedulable pod, its last warning event is the same as `verdict.text`.
@@ -128,14 +125,14 @@ function addressesServedBy(ingress: KubeObject): string[] {
 export async function addressLines(client: Client, { units, namespace }: Plan): Promise<string[]> {
   const width = Math.max(...units.map(({ name }) => name.length));
   // A path is served only once the service that has its domain is deployed too.
-  const { items: ingresses } = await client.list(kinds.ingress, { namespace });
+  const ingresses = ahead(client.list(kinds.ingress, { namespace }));
   async function linesOf({ name, network }: Plan['units'][number]): Promise<string[]> {
     const domains = (network as readonly KubeObject[])
       .filter(({ kind }) => kind === 'Ingress')
       .flatMap(addressesServedBy);
     const balancer = network.find((object) => textAt(object, 'spec.type') === 'LoadBalancer');
     const ports = balancer === undefined ? [] : await publishedAt(client, name, balancer);
-    const shared = [...sharedAddressesOf(name, ingresses).keys()].map((address) => `https://${address}`);
+    const shared = [...sharedAddressesOf(name, (await ingresses).items).keys()].map((address) => `https://${address}`);
     return [...new Set([...domains, ...shared, ...ports])].map((address) => `${name.padEnd(width)}  ${address}`);
   }
   const [lines, classes] = await Promise.all([
@@ -147,28 +144,41 @@ export async function addressLines(client: Client, { units, namespace }: Plan): 
   return lines.flat();
 }
 
-/** Says what the cluster finds when it visits each domain. A wrong DNS record is no reason to fail a deployment. */
-export async function reportDomains(client: Client, { namespace, units }: Plan): Promise<void> {
+function hostsIn({ units }: Plan): string[] {
   const rules = units.flatMap(({ network }) => network.flatMap((object) => listAt(object, 'spec.rules')));
-  const hosts = [...new Set(rules.map((rule) => textAt(rule, 'host')).filter(Boolean))];
-  if (hosts.length === 0) return;
-  for (const status of await awaitDomains(client, namespace, hosts, domainWaitMs))
-    (status.state === 'Serving' ? computer().console.log : warn)(describeDomain(status));
+  return [...new Set(rules.map((rule) => textAt(rule, 'host')).filter(Boolean))];
+}
+
+/** What the cluster has found at each of the plan's domains so far. */
+export async function askForDomains(client: Client, plan: Plan): Promise<readonly DomainStatus[]> {
+  const hosts = hostsIn(plan);
+  return hosts.length === 0 ? [] : awaitDomains(client, plan.namespace, hosts, 0);
+}
+
+/** Says what the cluster finds when it visits each domain. A wrong DNS record is no reason to fail a deployment. */
+export async function reportDomains(client: Client, plan: Plan, soFar: readonly DomainStatus[]): Promise<void> {
+  const found = soFar.some(isUndecided)
+    ? await awaitDomains(client, plan.namespace, hostsIn(plan), domainWaitMs)
+    : soFar;
+  for (const status of found) (status.state === 'Serving' ? computer().console.log : warn)(describeDomain(status));
 }
 
 async function publishedAt(client: Client, name: string, balancer: Manifest): Promise<string[]> {
-  return until({ pollMs: 500 }, async (waitedMs) => {
+  const notice = waitNotices();
+  return untilChanged(client, [watchOf(balancer)], { pollMs: 500 }, async (waitedMs) => {
     const service = await client.get<Service>(balancer);
     const hosts = (service?.status?.loadBalancer?.ingress ?? []).map(
       (each) => textAt(each, 'ip') || textAt(each, 'hostname'),
     );
     if (hosts.length > 0)
-      return (service?.spec.ports ?? []).map(({ port, protocol }) =>
-        hosts
+      return (service?.spec.ports ?? []).map((port) => {
+        const ports = `${portOrRange(balancer as KubeObject, port)}${port.protocol === 'UDP' ? '/udp' : ''}`;
+        return hosts
           .slice(0, 3)
-          .map((host) => `${host}:${port}${protocol === 'UDP' ? '/udp' : ''}`)
-          .join(', '),
-      );
+          .map((host) => `${host}:${ports}`)
+          .join(', ');
+      });
+    notice(waitedMs(), `Waiting until the ports of ${name} are published.`);
     if (waitedMs() < addressWaitMs) return undefined;
     const reason =
       conditionOf(service?.status?.conditions, 'shoal.dev/LoadBalancerReady')?.message ??
@@ -177,4 +187,23 @@ async function publishedAt(client: Client, name: string, balancer: Manifest): Pr
     computer().process.exitCode = 1;
     return [];
   });
+}
+
+/** The status of the service's Deployment, or that of its DaemonSet under the same names. Empty if it has neither. */
+async function countsOf(
+  client: ReturnType<typeof openClient>,
+  namespace: string,
+  service: string,
+): Promise<Readonly<Record<string, number | undefined>>> {
+  const statusIn = (resource: string): Promise<Record<string, number> | undefined> =>
+    client
+      .json<{ status?: Record<string, number> }>('GET', `/apis/apps/v1/namespaces/${namespace}/${resource}/${service}`)
+      .then(
+        ({ status }) => status,
+        () => undefined,
+      );
+  const ofDeployment = await statusIn('deployments');
+  if (ofDeployment !== undefined) return ofDeployment;
+  const { numberReady, currentNumberScheduled, updatedNumberScheduled } = (await statusIn('daemonsets')) ?? {};
+  return { readyReplicas: numberReady, replicas: currentNumberScheduled, updatedReplicas: updatedNumberScheduled };
 }

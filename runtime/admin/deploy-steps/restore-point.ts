@@ -73,8 +73,16 @@ export async function planPoint(
     print(`There will be no way back for the data: ${cause}, and ${list.obstacle}.`);
     return null;
   }
+  const lacking = list.wouldLack?.filter(({ claim }) => claims.includes(claim)) ?? [];
+  const saved = claims.filter((name) => !lacking.some(({ claim }) => claim === name));
+  print(
+    saved.length === 0
+      ? `${cause}, but a restore point could hold none of the volumes.`
+      : `A restore point of ${saved.join(', ')} is taken first, because ${cause}.`,
+  );
+  for (const { claim, reason } of lacking) print(`There will be no way back for the volume ${claim}: ${reason}.`);
+  if (saved.length === 0) return null;
   const needsFullCopy = isRequired || growing.some((claim) => claims.includes(claim));
-  print(`A restore point of ${claims.join(', ')} is taken first, because ${cause}.`);
   for (const line of waitLines(list, isOptional && !needsFullCopy)) print(line);
   const all = next.store.get();
   // The nodes keep only the newest point, unless an older one is from before a deployment that has failed.

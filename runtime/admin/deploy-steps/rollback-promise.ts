@@ -4,7 +4,7 @@ import type { Client } from '../../../sdk/client.ts';
 import { listPoints } from '../backup/points.ts';
 import { entrancesOf, takesRequests } from '../deploy/rollout/entrances.ts';
 import type { Policy } from '../deploy/rollout/failure-policy.ts';
-import { findIn } from '../deploy/live/installed.ts';
+import { findIn, workloadsIn } from '../deploy/live/installed.ts';
 import { currentUnits } from '../deploy/releases/releases.ts';
 import { isChecked, isWorking, sitesToCheck, visit } from '../deploy/rollout/site-checks.ts';
 import { isActive } from '../deploy/situation.ts';
@@ -48,6 +48,8 @@ export async function checkPromisedRollback(
         `Take what you need from it (see \`shoal status\`), and then run \`shoal compose -p ${next.project.name} dismiss\`. ` +
         'To keep that data and deploy without an automatic rollback, pass --keep-set-aside.',
     );
+  // A first deployment has nothing to return to, and nothing that runs can break.
+  if (next.store.get().current === undefined && workloadsIn(next.facts.installed).length === 0) return;
   const obstacle = historyObstacle(next, outlook);
   if (obstacle !== undefined) return warn(`if this deployment fails, it won't be rolled back, because ${obstacle}`);
   if (migrations.length === 0) return;

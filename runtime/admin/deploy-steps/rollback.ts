@@ -11,6 +11,7 @@ import { createImageReader } from '../deploy/images/image-configs.ts';
 import { findIn } from '../deploy/live/installed.ts';
 import { withoutOneOffs } from '../deploy/releases/migrations.ts';
 import { hasSwitched } from '../deploy/releases/operation.ts';
+import { listCronJobs } from '../deploy/live/schedules.ts';
 import { preflight } from '../deploy/preflight/preflight.ts';
 import { openReleases } from '../deploy/releases/release-store.ts';
 import type { ReleaseStore } from '../deploy/releases/release-store.ts';
@@ -159,7 +160,9 @@ export async function prepareRollback(
   const plan = { ...whole, units: withoutReopening(withoutOneOffs(whole.units), present) };
   const checks = { isThorough: flags.to !== undefined, timeoutMs: flags.timeout, step: computer().console.error };
   refuse(await missingParts(client, plan, facts, checks));
-  refuse(await preflight(client, plan, facts));
+  const hasSchedules = plan.units.some(({ schedules }) => schedules !== undefined);
+  const cronJobs = hasSchedules ? await listCronJobs({ client, namespace }) : [];
+  refuse(await preflight(client, plan, { facts, cronJobs }));
   for (const { name: service, workload } of plan.units) {
     const added = claimsNamedBy(findIn(facts.installed, workload)).filter(
       (claim) => !claimsNamedBy(workload).includes(claim),

@@ -4,19 +4,21 @@ import type { Client } from '../../../sdk/client.ts';
 import { remember } from './live/choices.ts';
 import type { Choices } from './live/choices.ts';
 import { withExternalsNoted } from './changes/externals.ts';
+import { hostNetworkFindings } from './changes/host-network.ts';
 import type { ImageReader } from './images/image-configs.ts';
+import { draftOf } from './draft.ts';
+import type { Draft } from './draft.ts';
 import { findIn } from './live/installed.ts';
 import { keepingPods } from './changes/kept-pods.ts';
 import { preflight, tryPlan } from './preflight/preflight.ts';
 import { balancersIn, portRefusals } from './changes/port-access.ts';
-import { readReleases } from './releases/release-store.ts';
 import { deployedUnits } from './releases/releases.ts';
 import { refuse } from './request.ts';
 import type { Request } from './request.ts';
 import { resolveImages } from './resolve-images.ts';
 import { choiceForClaims } from './preflight/storage-class.ts';
 import type { ClassChoice } from './preflight/storage-class.ts';
-import { askCluster, askDeployFacts, surroundingsOf } from './surroundings.ts';
+import { askDeployFacts } from './surroundings.ts';
 import type { ClusterFacts } from './surroundings.ts';
 import { liveWorkloadOf, objectName } from './translate/context.ts';
 import type { Manifest, Surroundings } from './translate/context.ts';
@@ -24,6 +26,7 @@ import { claimsNamedBy, notesOf } from './translate/deployed.ts';
 import { accountsNeeded } from './translate/security.ts';
 import { translate } from './translate/translate.ts';
 import type { Plan, Translation } from './translate/translate.ts';
+import { settledHooks } from './changes/hook-runs.ts';
 
 export interface Prepared {
   readonly facts: ClusterFacts;
@@ -42,39 +45,26 @@ export interface Prepared {
   readonly choices: Choices;
 }
 
-/** A translation that hasn't seen the images. */
-export interface Draft extends Translation {
-  readonly facts: ClusterFacts;
-  readonly surroundings: Surroundings;
-}
-
-/** Translates the project without reading its images. */
-export async function draftOf(
-  client: Client,
-  { compose, project, namespace, asVolume = () => false, recreate, usage }: Request,
-): Promise<Draft> {
-  const facts = await askCluster(client, namespace);
-  const surroundings = { ...(await surroundingsOf(compose, project, facts)), asVolume, renews: recreate, usage };
-  return { facts, surroundings, ...translate({ ...project, name: namespace }, { ...surroundings, isDraft: true }) };
-}
-
 /** Refuses what can be refused before any image is built or pulled. It changes nothing. */
 export async function checkDraft(client: Client, request: Request): Promise<Draft> {
   const draft = await draftOf(client, request);
   refuse(draft.refusals.filter((finding) => concerns(request, draft.keyOf(finding))));
   const plan = askedPart(draft.plan, request);
-  await checkPorts(client, request, plan, draft.facts);
-  refuse(await preflight(client, plan, draft.facts));
+  checkPorts(request, plan, draft);
+  refuse(onHostNetwork(request, plan, draft).refusals);
+  refuse(await preflight(client, plan, draft, { isDraft: true }));
   return draft;
 }
 
 /** The last release counts too, since `compose down` removes a service's objects. */
-async function checkPorts(client: Client, { project }: Request, plan: Plan, facts: ClusterFacts): Promise<void> {
-  const { units, namespace } = plan;
+function checkPorts({ project }: Request, { units }: Plan, { facts, releases }: Draft): void {
   if (balancersIn(units.flatMap(({ network }) => network)).length === 0) return;
-  const before = deployedUnits(await readReleases(client, namespace)).flatMap(({ network }) => network);
+  const before = deployedUnits(releases).flatMap(({ network }) => network);
   refuse(portRefusals({ project, units, known: [...before, ...facts.installed], level: facts.level }));
 }
+
+const onHostNetwork = (request: Request, { units }: Plan, { facts, releases }: Draft) =>
+  hostNetworkFindings(request, { units, before: deployedUnits(releases), facts });
 
 /** Whether a finding about this key matters to the request: it is about the whole project, or a service that was asked for. */
 const concerns = ({ services }: Request, key: string): boolean =>
@@ -88,7 +78,7 @@ export async function lookAround(
   given?: Draft,
 ): Promise<Pick<Prepared, 'facts' | 'readImage' | 'warnings' | 'choices'> & { surroundings: Surroundings }> {
   const draft = given ?? (await draftOf(client, request));
-  const { images, ...rest } = await resolveImages(client, request, draft.facts, draft.plan);
+  const { images, ...rest } = await resolveImages(client, request, draft);
 
   /** The configuration of the service's image, or that of the deployed one if the image couldn't be read. */
   const configOf: Surroundings['configOf'] = (service) => {
@@ -156,7 +146,7 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
     : withUnits(translation.plan, await keepingPods(client, project, settled, translation.plan, facts));
   const whole = { ...kept, units: await withExternalsNoted(client, kept.units, facts.installed) };
   const plan = askedPart(whole, request);
-  const { refusals, unchanged } = await tryPlan(client, plan, facts);
+  const { refusals, unchanged } = await tryPlan(client, plan, draft);
   refuse(refusals);
   return {
     ...rest,
@@ -164,8 +154,8 @@ export async function prepare(client: Client, request: Request, draft: Draft): P
     choice,
     plan,
     whole,
-    unchanged,
-    warnings: [...translation.warnings.filter(isAsked), ...warnings],
+    unchanged: [...unchanged, ...(request.recreate ? [] : settledHooks(plan, facts.installed))],
+    warnings: [...translation.warnings.filter(isAsked), ...warnings, ...onHostNetwork(request, plan, draft).warnings],
     keyOf: translation.keyOf,
   };
 }

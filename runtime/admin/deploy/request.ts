@@ -7,6 +7,13 @@ import type { Project } from './translate/project.ts';
 import type { Doubt } from './translate/translate.ts';
 import type { Usage } from './translate/usage.ts';
 
+/** What the user's Docker can build. */
+export interface Builder {
+  readonly architecture: string;
+  /** It can keep an image that has several architectures. */
+  readonly keepsSeveral: boolean;
+}
+
 export interface Request {
   readonly compose: Compose;
   readonly project: Project;
@@ -29,6 +36,8 @@ export interface Request {
   readonly push?: ((images: readonly string[]) => Promise<string[]>) | undefined;
   /** `missing` builds only the images that neither the user's Docker nor the cluster has, and `always` also published ones. */
   readonly build?: boolean | 'missing' | 'always';
+  /** What the user's Docker can build, if it was asked while the cluster checked the draft. */
+  readonly builder?: Promise<Builder> | undefined;
   readonly pull?: boolean;
   /** Renew also what is as an earlier release made it. */
   readonly recreate?: boolean;

@@ -11,7 +11,7 @@ import type { PlacementFacts } from './images/build-platforms.ts';
 import { merged, repositoryOf } from './live/choices.ts';
 import type { Choices } from './live/choices.ts';
 import { withAllProfiles } from './compose/compose.ts';
-import { readReleases } from './releases/release-store.ts';
+import type { Draft } from './draft.ts';
 import { deployedUnits } from './releases/releases.ts';
 import { createImageReader } from './images/image-configs.ts';
 import type { ImageReader, ReadImage } from './images/image-configs.ts';
@@ -28,7 +28,7 @@ import {
 import type { Finding, Shortfall } from './images/image-decisions.ts';
 import { createImagePusher, hasCopy, unknownDigest } from './images/image-pusher.ts';
 import type { ImagePusher } from './images/image-pusher.ts';
-import { hasMovingTag, knownImagesOf, pin, storedImagesFor } from './images/images.ts';
+import { hasMovingTag, knownImagesOf, pin } from './images/images.ts';
 import type { ImageSources } from './images/images.ts';
 import { workloadsIn } from './live/installed.ts';
 import { inspectLocal, isInRegistry } from './images/local-images.ts';
@@ -42,7 +42,6 @@ import type { Manifest } from './translate/context.ts';
 import { containerIn, imageIn, notesOf, viewsOf } from './translate/deployed.ts';
 import { imageNameOf } from './translate/project.ts';
 import { accountsNeeded } from './translate/security.ts';
-import type { Plan } from './translate/translate.ts';
 import { runsIn } from './translate/workload.ts';
 
 export interface ResolvedImages {
@@ -84,14 +83,8 @@ interface PinnedService {
   readonly isBuildable: boolean;
 }
 
-/** `draft` says where each service may run. */
-export async function resolveImages(
-  client: Client,
-  request: Request,
-  facts: ClusterFacts,
-  draft: Plan,
-): Promise<ResolvedImages> {
-  const resolution = await begin(client, request, facts, draft);
+export async function resolveImages(client: Client, request: Request, draft: Draft): Promise<ResolvedImages> {
+  const resolution = begin(client, request, draft);
   const buildable = await buildableServices(resolution);
   const builtTags = await buildWhatIsDue(resolution, buildable);
   await resolution.pusher.pushTogether([...builtTags].filter(hasMovingTag));
@@ -99,7 +92,7 @@ export async function resolveImages(
   const services: PinnedService[] = [];
   for (const name of request.services) {
     const image = await pinImage(resolution, name, builtTags);
-    const workload = draft.units.find((unit) => runsIn(unit, objectName(name)))?.workload;
+    const workload = draft.plan.units.find((unit) => runsIn(unit, objectName(name)))?.workload;
     services.push({ name, image, workload, isBuildable: buildable.includes(name) });
   }
   const images = await Promise.all(
@@ -123,16 +116,15 @@ export async function resolveImages(
 export async function buildOnly(
   client: Client,
   request: Request,
-  { facts, plan }: { readonly facts: ClusterFacts; readonly plan: Plan },
+  draft: Draft,
   options: readonly string[],
 ): Promise<void> {
-  await runBuilds(await begin(client, request, facts, plan), request.services, options);
+  await runBuilds(begin(client, request, draft), request.services, options);
 }
 
-async function begin(client: Client, request: Request, facts: ClusterFacts, draft: Plan): Promise<Resolution> {
-  const { compose, namespace, pull = false, timeoutMs, step } = request;
+function begin(client: Client, request: Request, { facts, plan, releases, storedImages: stored }: Draft): Resolution {
+  const { compose, pull = false, timeoutMs, step } = request;
   const isDryRun = request.push === undefined;
-  const [stored, releases] = await Promise.all([storedImagesFor(client, namespace), readReleases(client, namespace)]);
   const isStored = (digest: string): boolean => hasCopy(stored, digest);
 
   const live = workloadsIn(facts.installed).flatMap(viewsOf);
@@ -164,7 +156,7 @@ async function begin(client: Client, request: Request, facts: ClusterFacts, draf
   return {
     request,
     facts,
-    placement: { ...facts, units: draft.units },
+    placement: { ...facts, units: plan.units },
     isDryRun,
     live,
     recorded,

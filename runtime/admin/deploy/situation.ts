@@ -16,6 +16,7 @@ import type { DataMount } from './translate/deployed.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 import { runsIn } from './translate/workload.ts';
+import { wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
 
 export type Workload = Manifest | KubeObject;
 
@@ -31,6 +32,8 @@ export interface Situation {
   readonly before: readonly Unit[];
   /** The names of the Deployments whose pods the plan replaces. */
   readonly restarting: ReadonlySet<string>;
+  /** The plan's objects that need no write. */
+  readonly unchanged?: readonly Manifest[] | undefined;
   readonly inContainers: readonly ContainerPath[];
   readonly prune: boolean;
   /** The cluster's feature level. */
@@ -53,9 +56,7 @@ export const isOrphan = ({ inFile }: Situation, workload: KubeObject): boolean =
 export const isUntouched = (situation: Situation, workload: KubeObject): boolean =>
   !isOrphan(situation, workload) && !situation.plan.units.some((unit) => runsIn(unit, serviceOf(workload)));
 export const isActive = (workload: KubeObject | undefined): boolean =>
-  workload?.kind === 'Job'
-    ? endOf(workload as Job) === null
-    : workload !== undefined && at(workload, 'spec.replicas') !== 0;
+  workload?.kind === 'Job' ? endOf(workload as Job) === null : workload !== undefined && !wantsNoPods(workload);
 
 /** An interrupted deployment has left this very Job running. Replacing it would kill a migration halfway. */
 export const isStillRunning = (job: Manifest, live: KubeObject | null | undefined): boolean =>
@@ -99,7 +100,8 @@ export function rivalsOf(situation: Situation, workload: Manifest): KubeObject[]
     { whole, installed } = situation;
   return workloadsIn(installed).filter((other) => {
     const isOfOtherProfile = !isOrphan(situation, other) && !whole.units.some((unit) => runsIn(unit, serviceOf(other)));
-    if (isOfOtherProfile || findIn([workload], other) || (other.kind === 'Job' && !isActive(other))) return false;
+    const hasNoPods = other.kind === 'Job' ? !isActive(other) : notesOf(other)?.job !== undefined;
+    if (isOfOtherProfile || findIn([workload], other) || hasNoPods) return false;
     const allowed = writtenBy(findIn(workloadsOf(whole), other));
     return writtenBy(other).some((claim) => taken.includes(claim) && !allowed.includes(claim));
   });

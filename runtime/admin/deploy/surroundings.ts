@@ -5,6 +5,7 @@ import { textAt } from '../../../cluster/objects/fields.ts';
 import { growsByItself, replicatedClassName } from '../../../cluster/objects/kinds/replicated-class.ts';
 import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
 import { compareQuantities } from '../../../cluster/objects/quantity.ts';
+import { gpusOn } from '../../../cluster/objects/records/nodes/gpus.ts';
 import { isMarked } from '../../../cluster/objects/records/projects/compose-annotations.ts';
 import type { KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import { assumedLevel } from '../../../cluster/release.ts';
@@ -24,7 +25,7 @@ import type { ClassChoice } from './preflight/storage-class.ts';
 import { innerAnnotation, pathAnnotation, sourceAnnotation } from './translate/context.ts';
 import type { ExistingClaim, Surroundings } from './translate/context.ts';
 import { viewsOf } from './translate/deployed.ts';
-import { nodeOf } from './translate/placement.ts';
+import { hasNodeFiles } from './translate/placement.ts';
 import type { Project } from './translate/project.ts';
 import type { Original } from './translate/copies.ts';
 import { readOriginal } from './live/history.ts';
@@ -112,7 +113,7 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
   const byName = <T>(kind: string, pick: (object: KubeObject) => T): Map<string, T> =>
     new Map(installed.filter((each) => each.kind === kind).map((each) => [each.metadata.name, pick(each)]));
   const { services } = await withAllProfiles(compose, project);
-  const isAnyTied = Object.values(services).some((service) => nodeOf(service) !== undefined);
+  const isAnyTied = Object.values(services).some(hasNodeFiles);
   return {
     imageOf: (service) => imageNameOf(project, service),
     directory: compose.directory,
@@ -146,6 +147,10 @@ export async function surroundingsOf(compose: Compose, project: Project, facts: 
     ingressHasPort80,
     level,
     hasOneNode,
+    gpuFilesOn(name) {
+      const node = facts.nodes.find(({ metadata }) => metadata.name === name);
+      return node && gpusOn(node).files;
+    },
     className: choice.className,
   };
 }

@@ -3,13 +3,18 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { findEngine, otherSockets } from '../../engines/docker/discovery.ts';
+import { dockerFeatures } from '../../engines/docker/features.ts';
 import { usesContainerd } from '../../engines/choice.ts';
+import { dockerClient } from '../../host/libraries.ts';
 import type { Settings } from '../../peer/settings.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
+import type { FoundEngine } from './gpu.ts';
 import { localHost } from './host.ts';
 
 const { ok, warn, fail } = findingsOf('engine');
+
+const infoTimeoutMs = 20_000;
 
 export async function checkEngine(dir: string, settings: Settings): Promise<Finding | Finding[]> {
   const { runtime, engine } = settings;
@@ -23,6 +28,20 @@ export async function checkEngine(dir: string, settings: Settings): Promise<Find
   const fix = 'install Docker and run `systemctl enable --now docker`, set DOCKER_HOST, or use --runtime containerd';
   if (runtime === 'docker' || engine !== null) return fail(found.problem, fix);
   return warn(`${found.problem}, so pods would run as processes, without isolation`, fix);
+}
+
+export async function engineForGpus(dir: string, settings: Settings): Promise<FoundEngine> {
+  if (usesContainerd(settings)) {
+    const { examineContainerd, containerdFeatures } = await import('../../engines/containerd/check.ts');
+    const { version } = await examineContainerd(settings.runtimeEndpoint);
+    const features = version === null ? [] : await containerdFeatures(settings.runtimeEndpoint, version);
+    return { name: 'containerd', version, hasCdi: features.includes('CDI') };
+  }
+  const found = await findEngine(dockerSockets(dir, settings.engine !== null));
+  if (!('version' in found)) return { name: 'docker', version: null, hasCdi: false };
+  const docker = dockerClient({ timeout: infoTimeoutMs, ...(found.socket && { socketPath: found.socket }) });
+  const features = await dockerFeatures(docker, found.version, true);
+  return { name: 'docker', version: found.version, hasCdi: features.includes('CDI') };
 }
 
 async function checkCri(socket: string | undefined): Promise<Finding[]> {

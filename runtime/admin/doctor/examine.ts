@@ -5,10 +5,11 @@ import { connect } from 'node:net';
 import { limits } from '../../../cluster/limits.ts';
 import { checkDirectory } from './directory.ts';
 import { checkDisk } from './disk.ts';
-import { checkEngine } from './engine.ts';
+import { checkEngine, engineForGpus } from './engine.ts';
 import { findingsOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkFirewall } from './firewall.ts';
+import { checkGpu } from './gpu.ts';
 import { localHost } from './host.ts';
 import { backendFor, checkPathMtu, checkSockets, checkWireguard, podRangeOf } from './pod-network.ts';
 import { checkReplicatedVolumes, storePorts } from './replicated-volumes.ts';
@@ -55,6 +56,7 @@ export async function examine(dir: string, settings: Settings, member: string | 
   const findings = await Promise.all([
     checkEngine(dir, settings),
     settings.runtime === 'none' ? [] : checkCgroups(localHost),
+    ['none', 'process'].includes(settings.runtime) ? [] : checkGpu(() => engineForGpus(dir, settings)),
     ...network,
     checkPorts(dir, settings),
     reached,

@@ -9,11 +9,12 @@ import type { ImageName } from '../../../cluster/objects/records/images/image-na
 import { blobsOf, bytesOf } from '../../../cluster/objects/records/images/stored-images.ts';
 import type { Build, ImageBlob } from '../../../cluster/objects/records/images/stored-images.ts';
 import { repositoryPath } from '../../../cluster/protocol/image-store.ts';
-import type { MissingBlobs, NewImage, PushedImage } from '../../../cluster/protocol/image-store.ts';
+import type { HeldLayers, MissingBlobs, NewImage, PushedImage } from '../../../cluster/protocol/image-store.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { until } from '../../client/waiting.ts';
 import { compressed, isDamage } from '../../engines/images/store/streams.ts';
 import type { Chunks } from '../../engines/images/store/streams.ts';
+import { createStartQueue } from '../../engines/shared/start-queue.ts';
 import { PeerFailure, storeClient } from './store-client.ts';
 import type { Post } from './store-client.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -40,7 +41,10 @@ export type PushEvent =
 /** Enough attempts, a second apart, to outlast an election. */
 const attemptsMin = 6,
   retryMs = 1_000;
-const pollMsMin = 100,
+/** Small blobs cost a round trip and two flushes each, which overlap. */
+const uploadsMax = 3;
+/** The copies of a small change take a few of these. */
+const pollMsMin = 40,
   pollMsMax = 2_000;
 /** The leader needs a moment to replace a node that has failed, and to notice that a source has died. */
 const failurePatienceMs = 3_000;
@@ -61,6 +65,17 @@ export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedI
       if (attempt + 1 >= servers.length) await sleep(retryMs);
     }
   }
+}
+
+/** Those of these layers that the cluster has. Rejects if the first peer is down, or from before release 0.12.0. */
+export async function heldLayers(
+  endpoint: Endpoint,
+  repository: string,
+  namespace: string | undefined,
+  digests: readonly string[],
+): Promise<readonly ImageBlob[]> {
+  const post = storeClient(endpoint, endpoint.servers[0] ?? '');
+  return (await post<HeldLayers>(`${repositoryPath(repository, namespace)}?held`, { digests })).layers;
 }
 
 async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
@@ -85,7 +100,9 @@ async function upload(post: Post, path: string, { builds, read, report }: Push):
     totalBytes = bytesOf(missing);
   let doneBytes = 0,
     wireBytes = 0;
-  for (const blob of missing) {
+  let hasFailed = false;
+  async function send(blob: ImageBlob): Promise<void> {
+    if (hasFailed) return;
     const data = counted(read(blob), (bytes) =>
       report({ type: 'sending', doneBytes: (doneBytes += bytes), totalBytes }),
     );
@@ -94,6 +111,11 @@ async function upload(post: Post, path: string, { builds, read, report }: Push):
     });
     nodes.add((await post<{ node: string }>(`${path}?blob=${blob.digest}&size=${blob.size}`, body)).node);
   }
+  const inTurn = createStartQueue(uploadsMax, imageStoreLimits.transferMsMax);
+  await Promise.all(missing.map((blob) => inTurn(() => send(blob)))).catch((error: unknown) => {
+    hasFailed = true;
+    throw error;
+  });
   const layers = new Set(builds.flatMap((build) => build.layers.map(({ digest }) => digest)));
   report({
     type: 'sent',
@@ -118,12 +140,14 @@ async function awaitCopies(
 ): Promise<PushedImage> {
   const path = `${repositoryPath(name.repository, namespace)}?digest=${created.digest}`;
   let pauses = 0;
-  const pollMs = (): number => Math.min(pollMsMin * 1.5 ** pauses++, pollMsMax);
+  const pollMs = (): number => Math.min(pollMsMin * 1.2 ** pauses++, pollMsMax);
   let workingAtMs = 0;
+  let reportedCopies = -1;
   return until({ pollMs }, async (waitedMs) => {
     const image = pauses === 0 ? created : await post<PushedImage>(path);
     if (image.copies.length >= Math.min(copiesMin, image.copiesPossible)) return image;
-    report({ type: 'copying', image });
+    if (image.copies.length !== reportedCopies) report({ type: 'copying', image });
+    reportedCopies = image.copies.length;
     const { pending, failures, copies, copiesPossible } = image;
     if (pending.some((node) => !failures.some((failure) => failure.node === node))) workingAtMs = waitedMs();
     if (waitedMs() - workingAtMs > (pending.length > 0 ? failurePatienceMs : idleMsMax)) {

@@ -49,17 +49,22 @@ export async function openArchive(path: string, onRead: (bytes: number) => void)
   }
 }
 
-export async function openFromDocker(images: readonly string[], onRead: (bytes: number) => void): Promise<Source> {
+/** `sizes` are those of layers that needn't be unpacked to be measured. */
+export async function openFromDocker(
+  images: readonly string[],
+  onRead: (bytes: number) => void,
+  sizes?: ReadonlyMap<string, number>,
+): Promise<Source> {
   try {
-    return await indexed(await spool(dockerSave(images), onRead));
+    return await indexed(await spool(dockerSave(images), onRead), sizes);
   } catch (error) {
     throw new Error(`can't get ${images.join(', ')} from Docker: ${explain(error)}`);
   }
 }
 
-async function indexed(file: FileHandle): Promise<Source> {
+async function indexed(file: FileHandle, sizes?: ReadonlyMap<string, number>): Promise<Source> {
   try {
-    return { ...(await readArchive(await indexTar(file))), close: () => file.close() };
+    return { ...(await readArchive(await indexTar(file), sizes)), close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
@@ -67,7 +72,8 @@ async function indexed(file: FileHandle): Promise<Source> {
 }
 
 /** /tmp is often in memory. */
-const scratchDirectory = (): string => (!process.env['TMPDIR'] && existsSync('/var/tmp') ? '/var/tmp' : tmpdir());
+export const scratchDirectory = (): string =>
+  !process.env['TMPDIR'] && existsSync('/var/tmp') ? '/var/tmp' : tmpdir();
 
 async function spool(data: Chunks, onRead: (bytes: number) => void): Promise<FileHandle> {
   const file = await openScratch(scratchDirectory());

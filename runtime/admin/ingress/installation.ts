@@ -16,6 +16,7 @@ import { nullIfMissing } from '../../../sdk/client.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { apply } from './apply.ts';
 import { withholdNewRoutes } from './foreign-guards.ts';
+import { installGateway, planGateway, uninstallGateway } from './gateway.ts';
 import {
   acmeConfigMap,
   clusterScoped,
@@ -35,8 +36,15 @@ async function existing(client: Client): Promise<KubeObject[]> {
   return (await Promise.all(clusterScoped.map((object) => client.get(object)))).filter((found) => found !== null);
 }
 
-/** Installs or updates the ingress. Resolves to whether its IngressClass is the default. */
-export async function install(client: Client, options: Omit<ManifestOptions, 'isDefault'>): Promise<boolean> {
+export interface Installation {
+  /** Whether its IngressClass is the default. */
+  readonly isDefault: boolean;
+  /** How HTTPRoutes are served, or why not. Null without the CRDs of the Gateway API. */
+  readonly gatewayNote: string | null;
+}
+
+/** Installs or updates the ingress. */
+export async function install(client: Client, options: Omit<ManifestOptions, 'isDefault'>): Promise<Installation> {
   for (const found of await existing(client)) {
     const what = `${found.kind} ${found.metadata.name}`;
     if (!isOurs(found)) throw new Error(`${what} belongs to another installation; use that one, or remove it first`);
@@ -44,9 +52,11 @@ export async function install(client: Client, options: Omit<ManifestOptions, 'is
   }
   const isDefault = await mayBeDefault(client);
   await withholdNewRoutes(client, isDefault);
-  for (const object of ingressManifest({ ...options, isDefault })) await apply(client, object);
+  const gateway = await planGateway(client, options.extraArgs);
+  for (const object of ingressManifest({ ...options, isDefault, gatewayScope: gateway.scope }))
+    await apply(client, object);
   if (options.acme === null) await client.delete(acmeConfigMap);
-  return isDefault;
+  return { isDefault, gatewayNote: await installGateway(client, gateway) };
 }
 
 /**
@@ -74,6 +84,7 @@ export async function installedAcme(client: Client): Promise<AcmeSettings | unde
 
 /** Resolves to false if nothing was installed. Ingresses stay, without their addresses. */
 export async function uninstall(client: Client): Promise<boolean> {
+  await uninstallGateway(client);
   const ours = (await existing(client)).filter(isOurs);
   for (const object of ours) await client.delete(object);
   if (!ours.some(({ kind }) => kind === ingressClass.kind)) return ours.length > 0;

@@ -9,9 +9,14 @@ import {
   ingressNames,
   proxyCountersFlag,
   proxyCountersPort,
+  proxyPorts as ports,
   unprivileged,
 } from '../../../cluster/objects/network/ingress.ts';
+import { keptTransport } from '../../../cluster/objects/network/kept-connections.ts';
 import type { ObjectInput } from '../../../sdk/client.ts';
+import { gatewayArgs, gatewayRules } from './gateway-flags.ts';
+import type { GatewayScope } from './gateway-flags.ts';
+import { allowsKeptTransport, keptTransportFiles } from './kept-connections.ts';
 import { hidesMiddleware, openRequestsArgs, openRequestsEnv, openRequestsFiles, spelledLike } from './open-requests.ts';
 
 export { traefikImage } from './images.ts';
@@ -27,6 +32,8 @@ export interface ManifestOptions {
   readonly acme?: AcmeSettings | null | undefined;
   /** The bound on each route's open requests on one node. Without it, the bound follows the node's memory. */
   readonly openRequests?: number | undefined;
+  /** Without it, Traefik doesn't read the Gateway API. */
+  readonly gatewayScope?: GatewayScope;
 }
 
 export type Manifest = ObjectInput & Readonly<Record<string, unknown>>;
@@ -36,7 +43,6 @@ const { namespace, proxy: name } = ingressNames,
 const labels = { 'app.kubernetes.io/name': name, [managedByLabel]: 'shoal' };
 const metadata = { name, namespace, labels };
 const clusterWide = { name: namespace, labels };
-const ports = { web: 8000, websecure: 8443, traefik: 8080 };
 
 export const ingressNamespace = { apiVersion: 'v1', kind: 'Namespace', metadata: clusterWide };
 export const ingressClass = { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', metadata: { name, labels } };
@@ -67,6 +73,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
         { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: read },
         { apiGroups: ['networking.k8s.io'], resources: ['ingressclasses', 'ingresses'], verbs: read },
         { apiGroups: ['networking.k8s.io'], resources: ['ingresses/status'], verbs: ['update'] },
+        ...((options.gatewayScope ?? 'none') === 'none' ? [] : gatewayRules),
       ],
     },
     {
@@ -95,6 +102,11 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
     ...(options.acme ? [{ ...acmeConfigMap, data: options.acme }, routesConfigMap] : []),
     { ...acmeConfigMap, metadata: { ...metadata, name: ingressNames.limits }, data: openRequestsFiles },
     {
+      ...acmeConfigMap,
+      metadata: { ...metadata, name: keptTransport.name },
+      data: keptTransportFiles(options.extraArgs),
+    },
+    {
       ...ingressDaemonSet,
       metadata: { ...metadata, annotations: { [ingressRevisionAnnotation]: String(ingressRevision) } },
       spec: {
@@ -107,7 +119,7 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
             priorityClassName: 'system-cluster-critical',
             containers: [container(options)],
             volumes: [
-              { name: 'routes', projected: { sources: routeSources(options) } },
+              { name: keptTransport.volume, projected: { sources: routeSources(options) } },
               { name: 'buffers', emptyDir: {} },
             ],
           },
@@ -117,10 +129,11 @@ export function ingressManifest(options: ManifestOptions): readonly Manifest[] {
   ];
 }
 
-const routeSources = ({ acme }: ManifestOptions): object[] => [
+const routeSources = ({ acme, extraArgs }: ManifestOptions): object[] => [
   { secret: { name: ingressNames.middlewares, optional: true } },
   ...(acme ? [{ configMap: { name: ingressNames.routes, optional: true } }] : []),
   { configMap: { name: ingressNames.limits } },
+  ...(allowsKeptTransport(extraArgs) ? [{ configMap: { name: keptTransport.name } }] : []),
 ];
 
 /** By default Go's client takes 45 s to notice that the member it watches has died, and misses changes meanwhile. */
@@ -141,11 +154,14 @@ const countersArgs = [
   '--metrics.prometheus.buckets=1',
 ];
 
-/** The dial timeout flag that releases up to 0.6.0 set. */
-export const earlierDialTimeout = '--serverstransport.forwardingtimeouts.dialtimeout=5s';
+/** Flags that releases up to 0.6.0, and up to 0.11.0, set. */
+export const earlierArgs = [
+  '--serverstransport.forwardingtimeouts.dialtimeout=5s',
+  '--providers.providersthrottleduration=500ms',
+];
 
 /**
- * The Traefik flags that Shoal sets. Together with `earlierDialTimeout`, they include every flag that an earlier
+ * The Traefik flags that Shoal sets. Together with `earlierArgs`, they include every flag that an earlier
  * release set, so any other flag was added by the user.
  */
 export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extraArgs'>): readonly string[] {
@@ -163,9 +179,9 @@ export function ownArgs({ image, isDefault, acme }: Omit<ManifestOptions, 'extra
     '--providers.kubernetesingress.nativelbbydefault=true',
     // By default a backend whose endpoints Traefik picks loses its route with its last pod, and answers 404.
     '--providers.kubernetesingress.allowemptyservices=true',
-    // The default of 2 s would keep such a backend on its old pod until that pod has got its stop signal.
-    `--providers.providersthrottleduration=${handoverLimits.pauseMs / 4}ms`,
-    // The node's rules choose a pod for each connection, so a kept one would stay with a pod that is dead or not ready.
+    // The default of 2 s would keep such a backend, or a kept connection, on its old pod until that has got its stop signal.
+    '--providers.providersthrottleduration=100ms',
+    // A kept connection would stay with a pod that is dead or not ready. Only `keptTransport` is renewed by the node.
     '--serverstransport.maxidleconnsperhost=-1',
     // The timeout must outlast the time for which a node delays new connections while a pod is being replaced. A dial
     // to a lost pod doesn't wait this long: once the node stops routing to that pod, it redirects or refuses the dial.
@@ -191,9 +207,13 @@ function container(options: ManifestOptions): object {
   return {
     name,
     image,
-    args: [...own.map((arg) => spelledLike(extraArgs, arg)), ...extraArgs],
+    args: [
+      ...own.map((arg) => spelledLike(extraArgs, arg)),
+      ...gatewayArgs(options.gatewayScope ?? 'none', extraArgs),
+      ...extraArgs,
+    ],
     volumeMounts: [
-      { name: 'routes', mountPath: routesPath, readOnly: true },
+      { name: keptTransport.volume, mountPath: routesPath, readOnly: true },
       // A site with a limit on size has its large requests and responses buffered in files.
       { name: 'buffers', mountPath: '/tmp' },
     ],

@@ -6,9 +6,11 @@ import { proxyCountersFlag } from '../../../cluster/objects/network/ingress.ts';
 import type { Client } from '../../../sdk/client.ts';
 import { awaitDnsProgram, installDns, installedDns, planDns } from './dns-installation.ts';
 import type { DnsPlan } from './dns-installation.ts';
+import { gatewayWarning, planGateway } from './gateway.ts';
+import { allGatewayArgs } from './gateway-flags.ts';
 import { traefikImage, updatedImage } from './images.ts';
 import { install, installedAcme, mayBeDefault, obstacleOf } from './installation.ts';
-import { earlierDialTimeout, ingressDaemonSet, ownArgs } from './manifest.ts';
+import { earlierArgs, ingressDaemonSet, ownArgs } from './manifest.ts';
 import type { ManifestOptions } from './manifest.ts';
 import { chosenBoundOf, openRequestsArgs } from './open-requests.ts';
 import type { Wait } from './wait.ts';
@@ -25,10 +27,10 @@ export async function installedIngress(client: Client): Promise<InstalledIngress
   const acme = await installedAcme(client);
   const isOutdated = isIngressOutdated(set);
   const own = ownArgs({ image: traefikImage, isDefault: await mayBeDefault(client), acme });
-  const replaced = isOutdated ? [earlierDialTimeout] : [];
+  const replaced = isOutdated ? earlierArgs : [];
   return {
     image: isOutdated ? updatedImage(container.image, traefikImage) : container.image,
-    extraArgs: extraArgsIn(container.args ?? [], [...own, ...replaced]),
+    extraArgs: extraArgsIn(container.args ?? [], [...own, ...replaced, ...allGatewayArgs]),
     openRequests: chosenBoundOf(container),
     acme,
     isOutdated,
@@ -43,14 +45,27 @@ function extraArgsIn(args: readonly string[], own: readonly string[]): string[] 
     .filter((arg) => !openRequestsArgs.includes(arg.toLowerCase()));
 }
 
-/** Resolves to false if there was nothing to update. Paused DNS stays paused. */
-export async function updateIngress(client: Client, wait: Wait): Promise<boolean> {
+/**
+ * Also follows the CRDs of the Gateway API, which may have come or gone. Resolves to false if there was nothing to
+ * update. Paused DNS stays paused.
+ */
+export async function updateIngress(
+  client: Client,
+  wait: Wait,
+  print: (line: string) => void = () => {},
+): Promise<boolean> {
   const installed = await installedIngress(client);
-  if (installed?.isOutdated !== true) return false;
+  if (installed === null) return false;
+  const gateway = await planGateway(client, installed.extraArgs);
+  if (!installed.isOutdated && gateway.isInstalled) {
+    if (gateway.obstacle !== null) print(gatewayWarning(gateway.obstacle));
+    return false;
+  }
   // Traefik carries the revision, so it comes last: an interrupted update can then be run again.
   const dns = await installedDns(client);
-  if (dns?.isPaused === false) await reinstallDns(client, dns, wait);
-  await install(client, installed);
+  if (installed.isOutdated && dns?.isPaused === false) await reinstallDns(client, dns, wait);
+  const { gatewayNote } = await install(client, installed);
+  if (gatewayNote !== null) print(gatewayNote);
   await wait(() => obstacleOf(client), `Updated the ingress, which runs ${installed.image}.`);
   return true;
 }

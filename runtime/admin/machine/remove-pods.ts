@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { readSettings } from '../../peer/settings.ts';
 import type { ContainersEvent, RuntimeCall, SandboxFact } from '../../../cluster/ports.ts';
 import { openContainers } from '../../engines/containers.ts';
-import { createNetworkIdentity } from '../../replication/libp2p.ts';
+import { createNetworkIdentity } from '../../replication/libp2p/identity.ts';
 import { removeTable, tableName } from '../../network/nftables.ts';
 import { releaseHostTraffic } from '../../network/podnetwork/cleanup.ts';
 import { findCsiLeftovers } from '../../storage/csi/removal.ts';

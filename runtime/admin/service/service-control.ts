@@ -46,7 +46,7 @@ export async function startService(
   report(await journalSince(startedMs));
   if (outcome === null) throw new Error(`the service runs, but ${name} is not Ready yet; see \`journalctl -u shoal\``);
   // A refused newcomer would fail again at every restart.
-  if (readSettings(dir)?.membership !== 'member') await systemctl('disable', '--now', serviceName);
+  if (readSettings(dir)?.membership !== 'member') await systemctl('disable', '--no-reload', '--now', serviceName);
   throw new Error('the peer exited; fix the cause above and run `shoal install` again');
 }
 
@@ -88,7 +88,7 @@ function explainRefusal(error: unknown): never {
 }
 
 export async function stopService(): Promise<void> {
-  await systemctl('disable', '--now', serviceName);
+  await systemctl('disable', '--no-reload', '--now', serviceName);
   // Otherwise systemd lists a failed unit even after its file is gone. It rejects this for a unit that it has unloaded.
   await systemctl('reset-failed', serviceName).catch(() => undefined);
 }

@@ -1,6 +1,6 @@
-// `shoal add`: looks at machines over ssh, and after one confirmation brings them into a cluster or up to date, one
-// at a time. Each run starts from what the machines and the kubeconfig show, so a run that was interrupted is simply
-// repeated. The chore's record adds what served before.
+// `shoal add`: looks at machines over ssh, and after one confirmation brings them into a cluster or up to date. New
+// machines get their software side by side, and peers start one at a time. Each run starts from what the machines and
+// the kubeconfig show, so a run that was interrupted is simply repeated. The chore's record adds what served before.
 
 import { computer } from '../../client/computer.ts';
 import { asBefore, checkApplications, everything, nothing } from '../chores/applications.ts';
@@ -14,8 +14,10 @@ import type { UpkeepOptions } from '../chores/upkeep.ts';
 import { publicAddressAnnotation } from '../../../cluster/objects/network/zone.ts';
 import { isOnLanOf, publicAddresses, reunionArguments } from './addresses.ts';
 import type { ClusterStatus } from '../chores/health.ts';
-import { describePlan, hasJoined, planMachine, rankOf } from './plan.ts';
+import { describePlan, hasJoined, planMachine, planWarnings, rankOf } from './plan.ts';
 import type { Plan, Wanted } from './plan.ts';
+import { newcomersAmong } from './newcomers.ts';
+import type { Newcomers } from './newcomers.ts';
 import { tryPorts } from './ports.ts';
 import { carryOut } from './peers.ts';
 import { replaceNodes } from './replace.ts';
@@ -199,7 +201,8 @@ async function carryOutAll(
     if (chore !== null) await awaitSafeRestart(chore, node);
     else if (backup === undefined && needsLock(options, planned)) await stopIfQuorumReturned(session);
   }
-  const steps = planned.map((each) => stepOf(session, each, roles, { beforeRestart, chore }));
+  const software = newcomersAmong(planned, async () => chore?.confirmLock());
+  const steps = planned.map((each) => stepOf(session, each, roles, { beforeRestart, chore, software }));
   // After a move, visitors are waiting for the new virtual IP, and the first restart brings the quorum back.
   const isSplit = status?.quorum === false;
   if (early !== null) steps.splice(isSplit ? 1 : steps.length, 0, ...(await networkSteps(session, early)));
@@ -305,6 +308,7 @@ interface StepChecks {
   /** Runs before a peer that serves is restarted. */
   beforeRestart(node: string): Promise<void>;
   readonly chore: Chore | null;
+  readonly software: Newcomers;
 }
 
 function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: Roles, checks: StepChecks): Step {
@@ -313,6 +317,7 @@ function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: 
   const node = nameOf(session, machine);
   const lines = describePlan(survey, plan, cluster, wanted.worker, wanted.isWitness);
   if (lines.length === 0) print(`${connection.destination} is up to date, with Shoal ${survey.shoal?.version}.`);
+  else lines.push(...planWarnings(survey, wanted));
   if (wanted.isWitness === true && plan.peer === 'join') lines.push(...priceOfWitness(node, roles.servers.length));
   const stopsPeer = plan.peer === 'restart' && survey.isServing;
   async function beforeChange(): Promise<void> {
@@ -323,9 +328,10 @@ function stepOf(session: AddSession, { machine, wanted, plan }: Planned, roles: 
   }
   async function run(): Promise<void> {
     if (stopsPeer) await checks.beforeRestart(node);
-    await carryOut(session, machine, plan, wanted, beforeChange);
+    const hasSoftware = await checks.software.prepare(machine);
+    await carryOut(session, machine, plan, wanted, beforeChange, hasSoftware);
   }
-  return { machine: connection.destination, lines, run };
+  return { machine: connection.destination, lines, run, hasBegun: () => checks.software.hasTouched(machine) };
 }
 
 const candidateOf = (session: AddSession, machine: Machine): Candidate => ({

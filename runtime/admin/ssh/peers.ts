@@ -16,17 +16,18 @@ export async function carryOut(
   plan: Plan,
   options: Wanted = session.options,
   beforeChange: () => Promise<void> = async () => undefined,
+  hasSoftware: boolean = false,
 ): Promise<void> {
   const { cluster, timing } = session;
   const { connection, report, survey } = machine;
   await beforeChange();
-  await installPackages(connection, plan, report);
+  if (!hasSoftware) await installPackages(connection, plan, report);
   if (plan.peer === 'reunite' ? await isApart(session, nodeOf(machine)) : plan.peer !== 'keep') {
     // Upgrading the Debian package restarts the peer too, so this comes first.
     if (plan.peer === 'restart' && survey.isServing) await awaitOthers(session, nodeOf(machine), plan);
     const address = plan.peer === 'join' ? await joinAddress(session, connection) : null;
     await beforeChange();
-    await installRelease(connection, plan, report);
+    if (!hasSoftware) await installRelease(connection, plan, report);
     const shoal = plan.release === null ? (survey.shoal?.path ?? '') : installPaths[plan.release.format];
     const relay = (line: string): void => report(`  ${line}`);
     if (plan.backup !== undefined) {

@@ -6,9 +6,10 @@ import type { Repository } from '../../../cluster/objects/records/backups/volume
 import { differingKeys, networkFlags, networkSettingsIn } from '../chores/network.ts';
 import { problemOf } from '../chores/health.ts';
 import type { ClusterStatus } from '../chores/health.ts';
+import { gpuWarnings } from './gpus.ts';
 import { compareVersions } from './releases.ts';
 import type { ReleaseFile } from './releases.ts';
-import { installPaths, missingPackages } from './software.ts';
+import { engineFor, installPaths, missingPackages } from './software.ts';
 import type { Packages } from './software.ts';
 import type { Survey } from './survey.ts';
 
@@ -56,9 +57,7 @@ export function planMachine(
 ): Plan {
   const { settings, shoal } = survey,
     release = chooseRelease(survey, wanted.releases);
-  // A peer keeps the Docker that it runs on, wherever that came from.
-  const has = hasJoined(survey) && runtimeOf(survey) === 'docker' ? new Set([...survey.has, 'dockerd']) : survey.has;
-  const packages = missingPackages(has, wanted.isWitness === true ? 'none' : (wanted.runtime ?? runtimeOf(survey)));
+  const packages = missingPackages(softwareOf(survey), wantedRuntime(survey, wanted));
   const firewall = wanted.openFirewall ? survey.firewall : null;
   if (isFirst && wanted.worker)
     throw new Error('a worker needs a cluster to join; add a member first, or name one too');
@@ -99,6 +98,20 @@ function changesPeer({ settings }: Survey, peerArguments: readonly string[]): bo
     peerArguments.some((argument) => !Object.values(networkFlags).includes(argument.replace(/=.*/s, ''))) ||
     differingKeys(networkSettingsIn(peerArguments), stored).some((key) => stored[key] !== undefined)
   );
+}
+
+/** A peer keeps the Docker that it runs on, wherever that came from. */
+const softwareOf = (survey: Survey): ReadonlySet<string> =>
+  hasJoined(survey) && runtimeOf(survey) === 'docker' ? new Set([...survey.has, 'dockerd']) : survey.has;
+
+const wantedRuntime = (survey: Survey, wanted: Wanted): string =>
+  wanted.isWitness === true ? 'none' : (wanted.runtime ?? runtimeOf(survey));
+
+/** What to know about a machine's GPU before agreeing to change that machine. */
+export function planWarnings(survey: Survey, wanted: Wanted): string[] {
+  const [daemon] = engineFor(softwareOf(survey), wantedRuntime(survey, wanted));
+  if (daemon === undefined) return gpuWarnings(survey.gpu, null);
+  return gpuWarnings(survey.gpu, daemon === 'containerd' ? daemon : 'docker');
 }
 
 function runtimeOf(survey: Survey): string {

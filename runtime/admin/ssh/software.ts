@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../../cluster/shell-word.ts';
 import { finishDpkg, patientAptGet } from './apt.ts';
+import { containerdCdiScript, dockerCdiScript } from './engine-cdi.ts';
 
 export type Format = 'deb' | 'archive';
 
@@ -93,8 +94,10 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
     startsEngine = daemon !== undefined && !has.has(daemon);
   const commands = [
     ...(manager === 'dnf' ? [] : [finishDpkg, `${patientAptGet('update')} || true`]),
+    ...(startsEngine && daemon === 'dockerd' ? [dockerCdiScript()] : []),
     ...(plain.length > 0 ? [install(plain)] : []),
     ...(required.includes('docker.io') ? [patientAptGet('install docker.io')] : []),
+    ...(startsEngine && daemon === 'containerd' ? [containerdCdiScript()] : []),
     ...(startsEngine ? [`systemctl enable --now ${daemon === 'dockerd' ? 'docker' : daemon}`] : []),
     ...optional.map((names) => `${install(names)} || true`),
   ];
@@ -102,7 +105,7 @@ export function missingPackages(has: ReadonlySet<string>, runtime: string): Pack
 }
 
 /** Throws if installing the engine would fail, or do harm. */
-function engineFor(has: ReadonlySet<string>, runtime: string): Need[] {
+export function engineFor(has: ReadonlySet<string>, runtime: string): Need[] {
   if (runtime === 'process' || runtime === 'none') return [];
   if (runtime !== 'containerd' && has.has('docker-snap') && !has.has('dockerd')) {
     throw new Error(

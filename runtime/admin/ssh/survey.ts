@@ -8,6 +8,8 @@ import { policyFolder } from '../firewall/firewalld.ts';
 import { ufwMark } from '../firewall/ufw.ts';
 import { servicePaths } from '../service/service-unit.ts';
 import type { Connection } from './connection.ts';
+import { gpuSurveyScript, parseGpuSurvey } from './gpus.ts';
+import type { GpuSurvey } from './gpus.ts';
 import { installPaths, programs } from './software.ts';
 import { computer } from '../../client/computer.ts';
 
@@ -28,6 +30,8 @@ export interface Survey {
    * `docker-snap` and `enterprise-linux`.
    */
   readonly has: ReadonlySet<string>;
+  /** Null if it has no NVIDIA GPU. */
+  readonly gpu: GpuSurvey | null;
   /** How far its clock is ahead of this computer's. */
   readonly clockAheadMs: number;
   readonly firewall: string | null;
@@ -71,6 +75,7 @@ if /sbin/ldconfig -p 2>/dev/null | grep -qF libatomic.so.1; then say has libatom
 ! grep -qs '^PLATFORM_ID=.*platform:el' /etc/os-release || say has enterprise-linux
 for folder in /opt/cni/bin /usr/lib/cni /usr/libexec/cni; do [ ! -x $folder/bridge ] || say has cni; done
 if [ -d /sys/module/wireguard ] || modprobe -qn wireguard 2>/dev/null; then say has wireguard; fi
+${gpuSurveyScript()}
 ufw=$(LC_ALL=C ufw status 2>/dev/null || true)
 case $ufw in "Status: active"*) say firewall ufw; case $ufw in *"# ${ufwMark}"*) say opened yes;; esac;; esac
 if firewall-cmd --state >/dev/null 2>&1; then say firewall firewalld; [ ! -f ${policyFolder}/shoal-input.xml ] || say opened yes; fi
@@ -133,6 +138,7 @@ export function parseSurvey(output: string): Survey {
     identity: fact('identity'),
     dir: fact('dir'),
     has: new Set(pairs.filter(([key]) => key === 'has').map(([, value]) => value)),
+    gpu: parseGpuSurvey(facts),
     clockAheadMs: facts.has('time') ? Number(fact('time')) * 1000 - computer().wallMs() : 0,
     firewall: facts.get('firewall') ?? null,
     isFirewallOpen: facts.has('opened'),

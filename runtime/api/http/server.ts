@@ -258,7 +258,12 @@ export function createClients(
       // Of an exec or attach the peer has forgotten by now.
       if (streams.end(id, flow, end)) open.delete(id);
     },
-    flowGrant: streams.grant, breakOff: destroy,
+    flowGrant: streams.grant,
+    breakOff(id) {
+      // Over HTTP/2, a plain reset passes for the end of a whole response.
+      open.get(id)?.abort?.();
+      destroy(id);
+    },
     dismiss: (id) => open.get(id)?.lastOne(),
     respond(id, answer) {
       const exchange = open.get(id);

@@ -20,6 +20,8 @@ import { awaitWorkloads } from '../../admin/backup/restored-workloads.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Restore } from '../../admin/backup/namespace-restore.ts';
 import { projectClient } from '../../admin/deploy/live/client.ts';
+import { isProtectedProject } from '../../admin/compose/protection.ts';
+import { confirmLosses } from '../../admin/deploy-steps/protection.ts';
 import type { Hook } from './after-refresh.ts';
 import { copiedFromAnnotation, refreshCopy, requireCopy, restorePoint } from './data-restore.ts';
 import { findSource } from './namespace-source.ts';
@@ -34,6 +36,8 @@ export interface NamespaceRestoreFlags extends ClientFlags, Partial<SourceFlags>
   readonly namespace: string;
   readonly as?: string;
   readonly yes?: boolean;
+  /** The namespace's name, as consent that its sites lose guards. */
+  readonly confirm?: string;
   readonly allowEmptyVolumes?: boolean;
 }
 
@@ -47,6 +51,8 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
   if (file !== undefined && flags.backup !== undefined) throw new WrongCall('pass either a file or --backup');
   if (flags.refresh === true && source === target)
     throw new WrongCall('--refresh needs --as with the name of the copy');
+  // A wrong name stops every form of the command, before it has created anything.
+  await confirmLosses({ project: target, losses: [] }, flags);
   const endpoint = endpointOf(flags);
   const client = projectClient(endpoint);
   if (flags.refresh === true) await requireCopy(client, source, target);
@@ -60,12 +66,16 @@ export async function restoreNamespace(file: string | undefined, flags: Namespac
 
 async function restoreBackup(restore: Restore, flags: NamespaceRestoreFlags): Promise<void> {
   const { client, opened, source, target, isOwn } = restore;
-  async function beforeChanges(): Promise<void> {
+  async function beforeChanges(guardLosses: readonly string[]): Promise<void> {
+    for (const loss of guardLosses) computer().console.log(`Warning: with the backup's settings, ${loss}.`);
     if (!isOwn) {
       computer().console.log(
         `This will set the objects and claims in ${target} back to that. The present volumes are kept.`,
       );
-      if (flags.yes !== true) await agreed(target);
+      const isProtected = await isProtectedProject(projectClient(endpointOf(flags)), target);
+      const stake = { project: target, losses: isProtected ? guardLosses : [], needsYes: true };
+      const hasAgreed = await confirmLosses(stake, flags);
+      if (flags.yes !== true && !hasAgreed) await agreed(target);
     }
     await pushLostImages(restore, endpointOf(flags));
   }

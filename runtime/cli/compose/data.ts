@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { sameContent } from '../../../cluster/canonical.ts';
-import { at, fieldsOf, numberAt, textAt, withAt } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt, withAt } from '../../../cluster/objects/fields.ts';
 import { claimNamesOf } from '../../../cluster/objects/kinds/storage.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { bytesText } from '../../../cluster/objects/values/amounts.ts';
@@ -52,6 +52,7 @@ import { messageOf } from '../../../cluster/error-message.ts';
 import type { CronJob } from '../../../cluster/objects/kinds/job.ts';
 import { listSchedules, setSuspended, stopSchedules } from '../../admin/deploy/live/schedules.ts';
 import { refuseStrayDatabases } from '../../admin/compose/stray-databases.ts';
+import { isServer, wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
 
 export interface DataFlags extends ProjectFlags {
   readonly yes?: boolean;
@@ -262,7 +263,7 @@ async function moving(
     const users = (await servicesOf(held)).filter(
       ({ workloads, pods }) =>
         usesOne(workloads.flatMap(claimsNamedBy)) &&
-        (pods.some(mayRun) || workloads.some((each) => numberAt(each, 'spec.replicas'))),
+        (pods.some(mayRun) || workloads.some((each) => isServer(each) && !wantsNoPods(each))),
     );
     let isPaused = false;
     const suspended: CronJob[] = [];
@@ -290,12 +291,13 @@ async function moving(
       isPaused = true;
       await stopServices(held, users, progress);
     }
-    const inClaim: Session['inClaim'] = async ({ claim, names, user }, use) =>
+    const inClaim: Session['inClaim'] = async ({ claim, names, user, gpuPlacement }, use) =>
       withClaimPlace(
         held,
         {
           claim,
           user,
+          gpuPlacement,
           signal,
           title: `the volume ${names[0]}`,
           existing: await claimNames(held),

@@ -1,9 +1,8 @@
 // `shoal compose env`: sets, imports, lists and removes the variables that the cluster stores for a project.
 
 import { isUtf8 } from 'node:buffer';
-import { readFileSync, statSync } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { nameProject } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { pathInProject } from '../../admin/deploy/compose/compose-files.ts';
@@ -15,7 +14,15 @@ import { compare } from '../../admin/deploy/variables/differences.ts';
 import { importsKey, withImport, withStraysTied } from '../../admin/deploy/variables/imported-files.ts';
 import type { ImportedFile } from '../../admin/deploy/variables/imported-files.ts';
 import { imageVariablesIn } from '../../admin/deploy/variables/usage.ts';
-import { changeStored, readStored, selectsSources, whyNotStorable } from '../../admin/deploy/variables/stored.ts';
+import {
+  changeStored,
+  readStored,
+  requireRoom,
+  selectsSources,
+  storedBytesMax,
+  tooLargeText,
+  whyNotStorable,
+} from '../../admin/deploy/variables/stored.ts';
 import type { Stored } from '../../admin/deploy/variables/stored.ts';
 import { computer } from '../../client/computer.ts';
 import { warn } from '../../admin/deploy-steps/report.ts';
@@ -50,7 +57,9 @@ export async function set(words: readonly string[], flags: ProjectFlags): Promis
 
 async function readValue(name: string): Promise<string> {
   const { stdin } = computer().process;
-  const bytes = stdin.isTTY ? Buffer.from(await askSecret(`${name}: `)) : await buffer(stdin);
+  const bytes = stdin.isTTY
+    ? Buffer.from(await askSecret(`${name}: `))
+    : await boundedBytes(stdin, `the value of ${name}`);
   if (!isUtf8(bytes)) throw new Error(`the value of ${name} is not UTF-8 text; encode it, for example in base64`);
   // One line loses the line break that `echo` adds. Several are a file, such as an ssh key, which is invalid without it.
   const value = bytes.toString().replace(/^([^\n]*?)\r?\n$/, '$1');
@@ -78,6 +87,7 @@ export async function importFile(file: string | undefined, flags: ImportFlags): 
     if (own !== null) files.push({ path: own, names, lastNames: names, lines: keepsLines ? others : {} });
   }
   if (Object.keys(values).length === 0) throw new Error(`${paths.join(', ')} has no variables to store`);
+  requireRoom(values, files);
   await store(await nameProject(flags), { values, files, mayReplace: flags.replace === true }, folder);
   for (const name of new Set(imageVariablesIn(folder?.file).filter((each) => Object.hasOwn(values, each))))
     warn(`${name} selects an image. To let each deployment set it, run \`shoal compose env rm ${name}\``);
@@ -120,11 +130,23 @@ async function valuesIn(path: string): Promise<Values> {
 }
 
 async function bytesOf(path: string): Promise<Buffer> {
-  if (path === '-') return buffer(computer().process.stdin);
+  if (path === '-') return boundedBytes(computer().process.stdin, 'the input');
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw new Error(`there is no file ${path}`);
   if (stats.isDirectory()) throw new Error(`${path} is a folder; name an env file`);
-  return readFileSync(path);
+  return boundedBytes(createReadStream(path), path);
+}
+
+/** Stops reading as soon as there is more than a project can store. */
+async function boundedBytes(input: AsyncIterable<Buffer>, subject: string): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of input) {
+    bytes += chunk.length;
+    if (bytes > storedBytesMax) throw new Error(tooLargeText(`${subject} is too large`));
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 interface Addition {
@@ -148,6 +170,7 @@ async function store(
         `nothing was stored, because ${project.name} has other values for ${difference.changed.join(', ')}; to replace them, pass --replace`,
       );
     const all = files.reduce(withImport, withStraysTied(before.imports, before.values ?? {}));
+    requireRoom({ ...before.values, ...values }, all);
     await changeStored(client, namespace, {
       ...values,
       ...(files.length > 0 && { [importsKey]: JSON.stringify(all) }),
@@ -160,12 +183,12 @@ async function store(
   for (const { path } of files)
     if (folder?.envFiles.includes(path)) log(`The stored variables stand in for ${path} where a deployer lacks it.`);
   sayWhatStays(files, earlier);
-  const news = [...added, ...changed];
-  if (news.length === 0) return log(`${project.name} already has these values.`);
-  const unused = folder === null ? [] : (await unusedOf(folder, values, imports)).filter((name) => news.includes(name));
+  const news = new Set([...added, ...changed]);
+  if (news.size === 0) return log(`${project.name} already has these values.`);
+  const unused = folder === null ? [] : (await unusedOf(folder, values, imports)).filter((name) => news.has(name));
   if (unused.length > 0)
     warn(`no service uses ${unused.join(', ')}. To pass a variable on, list it under a service's \`environment\``);
-  if (unused.length < news.length) log(nextDeployment);
+  if (unused.length < news.size) log(nextDeployment);
 }
 
 /** Names the stored variables that have left their file since its last import. */
@@ -173,9 +196,8 @@ function sayWhatStays(files: readonly ImportedFile[], { values, imports }: Store
   for (const { path } of files) {
     const others = [...files, ...imports.filter((each) => each.path !== path)];
     const lastNames = imports.find((each) => each.path === path)?.lastNames ?? [];
-    const gone = lastNames.filter(
-      (name) => Object.hasOwn(values ?? {}, name) && !others.some(({ names }) => names.includes(name)),
-    );
+    const present = new Set(others.flatMap(({ names }) => names));
+    const gone = lastNames.filter((name) => Object.hasOwn(values ?? {}, name) && !present.has(name));
     if (gone.length > 0)
       computer().console.log(
         `Still stored, but not in ${path}: ${gone.join(', ')}. To remove that, run \`shoal compose env rm ${gone.join(' ')}\`.`,
@@ -191,7 +213,7 @@ function checkSharedNames(
   mayReplace: boolean,
 ): void {
   for (const { path, names } of imports.filter((other) => !files.some((each) => each.path === other.path))) {
-    const shared = changed.filter((name) => names.includes(name)).join(', ');
+    const shared = [...new Set(changed).intersection(new Set(names))].join(', ');
     if (shared === '') continue;
     if (!mayReplace)
       throw new Error(

@@ -9,7 +9,7 @@ import { claimNamespace } from '../../admin/deploy/releases/release-store.ts';
 import { hasMovingTag, storedImagesFor } from '../../admin/deploy/images/images.ts';
 import { inspectOnNode } from '../../admin/deploy/images/inspect-image.ts';
 import { inspectLocal } from '../../admin/deploy/images/local-images.ts';
-import { draftOf } from '../../admin/deploy/prepare.ts';
+import { draftOf } from '../../admin/deploy/draft.ts';
 import { buildOnly } from '../../admin/deploy/resolve-images.ts';
 import { selectServices } from '../../admin/deploy/compose/selection.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';

@@ -23,7 +23,7 @@ import { checkAllowed } from '../../admin/deploy/releases/operation.ts';
 import { openReleases } from '../../admin/deploy/releases/release-store.ts';
 import type { ReleaseStore } from '../../admin/deploy/releases/release-store.ts';
 import { projectRemoved } from '../../admin/deploy/releases/releases.ts';
-import { mayRun } from '../../admin/deploy/live/stop.ts';
+import { isWorthAwaiting, mayRun } from '../../admin/deploy/live/stop.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { claimsNamedBy } from '../../admin/deploy/translate/deployed.ts';
 import { computer } from '../../client/computer.ts';
@@ -131,7 +131,7 @@ export const start = (names: readonly string[], flags: ProjectFlags): Promise<vo
     const all = await withDependencies(project, services);
     const refresh = await prepareFreshFiles(
       project,
-      all.filter(({ pods }) => !pods.some(mayRun)),
+      all.filter(({ pods }) => !pods.some(isWorthAwaiting)),
       warn,
     );
     await refresh();

@@ -1,19 +1,22 @@
 // `shoal compose logs`: the logs of a project's containers, ended ones included, each line under its service's name.
 
 import { once } from 'node:events';
-import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { styleText } from 'node:util';
 import { isReplaced } from '../../../cluster/objects/records/applications/outages.ts';
 import type { Pod } from '../../../cluster/objects/types.ts';
 import { ApiError } from '../../../sdk/client.ts';
-import { mergeLogs } from '../../admin/compose/merge-logs.ts';
+import { lastLines } from '../../admin/compose/log-tail.ts';
+import { allLines, logOf, mergeLogs } from '../../admin/compose/merge-logs.ts';
 import type { Log } from '../../admin/compose/merge-logs.ts';
 import { findProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveProject, LiveService, ProjectFlags } from '../../admin/compose/project.ts';
 import { readLines, sourcesOf } from '../../admin/compose/runs.ts';
 import type { LineRange, LogLine, LogSource } from '../../admin/compose/runs.ts';
 import { mayRun } from '../../admin/deploy/live/stop.ts';
+import { createLimiter } from '../../client/at-once.ts';
+import type { Limiter } from '../../client/at-once.ts';
+import { computer } from '../../client/computer.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
 
 export interface LogsFlags extends ProjectFlags {
@@ -42,6 +45,9 @@ interface Cursor {
 const pollMs = 1000;
 /** A container's first line can be a little older than the start that its engine reports. */
 const startSlackMs = 5000;
+/** A quarter of the logs that a peer serves at once. */
+const tailsAtOnceMax = 64;
+const smallLogBytesMax = 128 * 1024;
 const colors = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
 export async function logs(names: readonly string[], flags: LogsFlags): Promise<void> {
@@ -50,13 +56,13 @@ export async function logs(names: readonly string[], flags: LogsFlags): Promise<
     unreached = new Set<string>();
   let services = await servicesOf(project, names);
   const width = Math.max(0, ...services.map(({ name }) => name.length + 2));
-  process.stdout.on('error', () => process.exit());
+  computer().process.stdout.on('error', () => computer().process.exit());
 
   function failed(node: string, error: Error): void {
-    if (!unreached.has(node)) console.error(`the lines from node ${node} are missing: ${error.message}`);
+    if (!unreached.has(node)) computer().console.error(`the lines from node ${node} are missing: ${error.message}`);
     unreached.add(node);
     const isInUse = services.some(({ pods }) => pods.some((pod) => pod.spec.nodeName === node && isServing(pod)));
-    if (isInUse) process.exitCode = 1;
+    if (isInUse) computer().process.exitCode = 1;
   }
 
   function cursorsOf(service: LiveService, sources: readonly LogSource[]): Cursor[] {
@@ -75,10 +81,22 @@ export async function logs(names: readonly string[], flags: LogsFlags): Promise<
   }
 
   let sources = await sourcesOf(project, services, flags.since, failed);
-  for (const service of services) {
+  const limit = createLimiter(tailsAtOnceMax);
+  const begun = services.map((service) => {
     const own = cursorsOf(service, sources);
-    if (own.length === 0 && service.pods.length === 0) console.error(`${service.name} has no container, and so no log`);
-    await print(mergeLogs(await logsSoFar(project, own, flags)));
+    return {
+      service,
+      own,
+      soFar:
+        flags.tail === undefined || flags.tail < 0
+          ? wholeLogs(project, own, flags)
+          : tailsOf(project, own, flags, limit),
+    };
+  });
+  for (const { service, own, soFar } of begun) {
+    if (own.length === 0 && service.pods.length === 0)
+      computer().console.error(`${service.name} has no container, and so no log`);
+    await print(mergeLogs(await soFar));
   }
 
   if (flags.follow !== true) return;
@@ -112,36 +130,32 @@ function replicaNumbers({ pods }: LiveService, sources: readonly LogSource[]): M
   return new Map([...names].map((name, index) => [name, (index % Math.max(1, current.length)) + 1]));
 }
 
-async function logsSoFar(project: LiveProject, cursors: readonly Cursor[], flags: LogsFlags): Promise<Log[]> {
-  const { tail = -1 } = flags;
-  if (tail < 0) {
-    return cursors.map((cursor) => ({
+function wholeLogs(project: LiveProject, cursors: readonly Cursor[], flags: LogsFlags): Log[] {
+  for (const cursor of cursors) if (cursor.source.lines === 0) cursor.phase = 'complete';
+  return cursors
+    .filter(({ phase }) => phase !== 'complete')
+    .map((cursor) => ({
       from: new Date(Math.max(0, cursor.source.startedAtMs - startSlackMs)).toISOString(),
+      isSmall: (cursor.source.bytes ?? Infinity) <= smallLogBytesMax,
       read: () => read(project, cursor, flags, {}),
     }));
-  }
-  const tails: Log[] = [];
-  for (const ofReplica of Map.groupBy(cursors, ({ replica }) => replica).values()) {
-    let lines: LogLine[] = [];
-    for (const cursor of ofReplica.toReversed()) {
-      const { endedAtMs = Infinity } = cursor.source;
-      if (lines.length === tail && endedAtMs < (lines[0] ? Date.parse(lines[0].time) : Infinity)) {
-        cursor.phase = 'complete';
-        continue;
-      }
-      // Even for no lines it reads one, which says where following begins.
-      const more = await collect(read(project, cursor, flags, { tail: Math.max(1, tail) }));
-      const all = await collect(mergeLogs([more, lines].map(logOf)));
-      lines = all.slice(Math.max(0, all.length - tail));
-    }
-    tails.push(logOf(lines));
-  }
-  return tails;
 }
 
-const collect = async (batches: AsyncIterable<LogLine[]>): Promise<LogLine[]> =>
-  (await Readable.from(batches).toArray()).flat();
-const logOf = (lines: readonly LogLine[]): Log => ({ from: '', read: () => [lines].values() });
+/** A log for each replica, with its last lines. */
+function tailsOf(project: LiveProject, cursors: readonly Cursor[], flags: LogsFlags, limit: Limiter): Promise<Log[]> {
+  const { tail = 0 } = flags;
+  // Even for no lines it reads one, which says where following begins.
+  const readTail = ({ cursor }: { cursor: Cursor }): Promise<LogLine[]> =>
+    limit(() => allLines(read(project, cursor, flags, { tail: Math.max(1, tail) })));
+  async function tailOf(ofReplica: readonly Cursor[]): Promise<Log> {
+    const runs = ofReplica.map((cursor) => ({ ...cursor.source, cursor }));
+    const lines = await lastLines(runs, tail, readTail);
+    for (const cursor of ofReplica)
+      if (cursor.phase === 'idle' && cursor.source.endedAtMs !== undefined) cursor.phase = 'complete';
+    return logOf(lines);
+  }
+  return Promise.all([...Map.groupBy(cursors, ({ replica }) => replica).values()].map(tailOf));
+}
 
 /** The lines that are new to the cursor, as they are to be printed. */
 async function* read(
@@ -164,13 +178,14 @@ async function* read(
     }
     cursor.phase = source.endedAtMs === undefined ? 'idle' : 'complete';
   } catch (error) {
-    if (phase !== 'failed') console.error(`can't read the log of ${source.pod}: ${messageOf(error)}`);
+    if (phase !== 'failed') computer().console.error(`can't read the log of ${source.pod}: ${messageOf(error)}`);
     cursor.phase = 'failed';
-    process.exitCode = 1;
+    computer().process.exitCode = 1;
   }
 }
 
 async function print(batches: AsyncIterable<readonly LogLine[]>): Promise<void> {
   for await (const lines of batches)
-    if (!process.stdout.write(lines.map(({ text }) => text).join(''))) await once(process.stdout, 'drain');
+    if (!computer().process.stdout.write(lines.map(({ text }) => text).join('')))
+      await once(computer().process.stdout, 'drain');
 }

@@ -1,14 +1,19 @@
 // `shoal compose ps`: one row for each pod of the project, and for each service that has none.
 
+import type { PeerStatus, Problem } from '../../../actors/peer/status.ts';
+import { messageOf } from '../../../cluster/error-message.ts';
 import { isReady } from '../../../cluster/objects/conditions.ts';
 import { at, listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
+import { isServingPod, subjectOf } from '../../../cluster/objects/kinds/applications.ts';
 import { audienceOf, portsFor } from '../../../cluster/objects/network/public-ports.ts';
 import type { Audience } from '../../../cluster/objects/network/public-ports.ts';
 import { fencedReason } from '../../../cluster/objects/records/nodes/fencing.ts';
 import type { KubeObject, Pod, Service, ServicePort } from '../../../cluster/objects/types.ts';
+import { podsToBlame } from '../../../cluster/protocol/dashboard.ts';
+import { problemKindOf } from '../../../cluster/protocol/problem-kinds.ts';
 import { listOneOffs, oneOffLabel } from '../../admin/compose/one-off-pod.ts';
 import { findProject, servicesOf } from '../../admin/compose/project.ts';
-import type { ProjectFlags } from '../../admin/compose/project.ts';
+import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { historyOf } from '../../admin/compose/runs.ts';
 import { balancersIn, howToOpen } from '../../admin/deploy/changes/port-access.ts';
 import { kinds, serviceOf } from '../../admin/deploy/live/installed.ts';
@@ -16,6 +21,9 @@ import { computer } from '../../client/computer.ts';
 import { table } from '../../client/table.ts';
 import { ageText } from '../terminal/age.ts';
 import { compileTemplate } from './template.ts';
+import { isServer, wantsNoPods } from '../../../cluster/objects/records/projects/servers.ts';
+import { notesOf } from '../../admin/deploy/translate/deployed.ts';
+import { portOrRange } from '../../../cluster/objects/network/service-claims.ts';
 
 export interface PsFlags extends ProjectFlags {
   readonly all?: boolean;
@@ -56,6 +64,9 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
   ]);
   const runs = oneOffs.filter((pod) => pod.metadata.labels?.[oneOffLabel] === 'run');
   const { ends = [] } = history ?? {};
+  const problems = services.some(({ pods }) => pods.some(isSuspect)) ? await problemsIn(project) : [];
+  const crashing = new Set(problems.filter(({ reason }) => reason === 'CrashLoop').flatMap(podsToBlame));
+  const isCrashing = (pod: Pod): boolean => crashing.has(pod.metadata.name);
   const all = services.flatMap(({ name, label, workloads, pods }): Row[] => {
     const addresses = doors.flatMap(({ items }) => items.filter((each) => serviceOf(each) === label)),
       end = ends.find(({ service }) => service === label);
@@ -74,7 +85,7 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
       LastEndedAt: end?.at ?? '',
       Health: '',
       ExitCode: 0,
-      ...(pod === undefined ? conditionWithoutPods(workloads) : conditionOf(pod)),
+      ...(pod === undefined ? conditionWithoutPods(workloads) : conditionOf(pod, computer().wallMs(), isCrashing(pod))),
     });
     const own = runs.filter((pod) => flags.all === true && pod.spec.containers[0]?.name === label);
     return [
@@ -92,6 +103,11 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
       : formatted(rows, flags.format);
   for (const line of lines) computer().console.log(line);
   const isForPeople = flags.format === 'table' && !flags.services && !flags.quiet;
+  const subjects = services.flatMap(({ workloads }) =>
+    workloads.map(({ kind, metadata }) => subjectOf({ kind, namespace, name: metadata.name })),
+  );
+  for (const { subject, message } of isForPeople ? problems : [])
+    if (subjects.includes(subject)) computer().console.error(message);
   const shown = balancersIn(doors.flatMap(({ items }) => items)).filter((each) =>
     services.some(({ name, label }) => label === serviceOf(each) && rows.some((row) => row['Service'] === name)),
   );
@@ -99,6 +115,21 @@ export async function ps(names: readonly string[], flags: PsFlags): Promise<void
     computer().console.error(
       `A private port admits private networks, nodes and pods. To admit everyone, ${howToOpen}.`,
     );
+}
+
+const isSuspect = (pod: Pod): boolean =>
+  isServingPod(pod) && (!isReady(pod) || pod.status?.containerStatuses?.some((each) => each.restartCount) === true);
+
+/** The project's problems in the status, without advice. The pods are still listed if the status can't be read. */
+async function problemsIn({ client, namespace }: LiveProject): Promise<Problem[]> {
+  const status = await client.request<PeerStatus>('GET', '/shoal/v1/status?problems=all').catch(warnOfProblems);
+  const own = status?.problems.filter((problem) => problem.namespace === namespace) ?? [];
+  return own.filter(({ reason }) => problemKindOf(reason)?.severity !== 'advice');
+}
+
+function warnOfProblems(error: unknown): null {
+  computer().console.error(`warning: problems are left out, because the status couldn't be read: ${messageOf(error)}`);
+  return null;
 }
 
 export function formatted(rows: readonly Record<string, unknown>[], format: string): string[] {
@@ -150,7 +181,7 @@ function portsOf(object: KubeObject, pod: Pod | undefined): string[] {
   const published = (balancedPortsOf(object) as ServicePort[]).map((port) => {
     const audience =
       pod?.spec.hostNetwork === true ? "host's firewall" : audienceWords[audienceOf(object as Service, port)];
-    return `${port.port}/${textAt(port, 'protocol').toLowerCase()} (${audience})`;
+    return `${portOrRange(object, port)}/${textAt(port, 'protocol').toLowerCase()} (${audience})`;
   });
   return [...listAt(object, 'spec.rules').map((rule) => textAt(rule, 'host') || '80/tcp'), ...published];
 }
@@ -163,11 +194,12 @@ const audienceWords: Readonly<Record<Audience, string>> = {
 };
 
 function conditionWithoutPods([workload]: readonly KubeObject[]): Condition {
-  const isWanted = workload?.kind === 'Deployment' && numberAt(workload, 'spec.replicas') !== 0;
+  if (notesOf(workload)?.job !== undefined) return { State: 'exited', Status: 'Job' };
+  const isWanted = isServer(workload) && !wantsNoPods(workload);
   return isWanted ? { State: 'created', Status: 'Waiting for a pod' } : { State: 'exited', Status: 'Stopped' };
 }
 
-export function conditionOf(pod: Pod, nowMs = computer().wallMs()): Condition {
+export function conditionOf(pod: Pod, nowMs = computer().wallMs(), isCrashing = false): Condition {
   const { state, lastState, restartCount = 0 } = pod.status?.containerStatuses?.[0] ?? {};
   const end = state?.terminated ?? lastState?.terminated,
     hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
@@ -178,7 +210,8 @@ export function conditionOf(pod: Pod, nowMs = computer().wallMs()): Condition {
   if (state?.running !== undefined) {
     const hasCheck = pod.spec.containers[0]?.readinessProbe?.exec !== undefined;
     const Health = hasCheck ? (isReady(pod) ? 'healthy' : 'unhealthy') : '';
-    const notes = [Health || (isReady(pod) ? '' : 'not ready'), restartCount > 0 ? `restarts: ${restartCount}` : ''];
+    const readiness = Health || (isReady(pod) ? '' : 'not ready');
+    const notes = [isCrashing ? 'crashing in a loop' : readiness, restartCount > 0 ? `restarts: ${restartCount}` : ''];
     const age = ageText(nowMs - Date.parse(state.running.startedAt ?? ''));
     return { State: 'running', Health, Status: `Up ${age} (${notes.filter(Boolean).join(', ')})`.replace(' ()', '') };
   }

@@ -16,15 +16,15 @@ import {
 } from '../../admin/compose/project.ts';
 import type { LiveProject, ProjectFlags } from '../../admin/compose/project.ts';
 import { parseRunMount, withRunMounts } from '../../admin/compose/run-mounts.ts';
-import { guestCannotRun, runPodOf } from '../../admin/compose/run-pod.ts';
+import { guestCannotRun, runPodOf, refuseManualRun } from '../../admin/compose/run-pod.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
 import { kinds, serviceOf } from '../../admin/deploy/live/installed.ts';
 import { mayRun } from '../../admin/deploy/live/stop.ts';
+import { untilChanged, watchOf } from '../../admin/deploy/live/watching.ts';
 import { objectName } from '../../admin/deploy/translate/context.ts';
 import { imageIn, notesOf } from '../../admin/deploy/translate/deployed.ts';
 import { accountsNeeded, idIn } from '../../admin/deploy/translate/security.ts';
 import { remoteCommand } from '../../client/remote-command.ts';
-import { until } from '../../client/waiting.ts';
 import { prepareRun } from '../deploy/deploy.ts';
 import { WrongCall } from '../terminal/arguments.ts';
 import { createProgress } from '../../client/progress.ts';
@@ -32,6 +32,7 @@ import { variablesOf } from './exec.ts';
 import type { CommandFlags } from './exec.ts';
 import { interruption, locked, wantsTerminal, withStreams } from './terminal.ts';
 import type { StreamFlags } from './terminal.ts';
+import { isServer } from '../../../cluster/objects/records/projects/servers.ts';
 
 export interface RunFlags extends ProjectFlags, StreamFlags, CommandFlags {
   readonly rm?: boolean;
@@ -70,8 +71,10 @@ export async function run(name: string, command: readonly string[], flags: RunFl
     label = objectName(name);
   if (notesOf(workload)?.hasNoNetwork)
     throw new Error(`${name} has network_mode: none, and \`run\` can't isolate its container; use \`up\` and \`exec\``);
-  await refuseUnfinishedImports(project, [{ workloads: [workload] }]);
-  const { items: claims } = await client.list(kinds.claim, { namespace });
+  const [{ items: claims }] = await Promise.all([
+    client.list(kinds.claim, { namespace }),
+    refuseUnfinishedImports(project, [{ workloads: [workload] }]),
+  ]);
   const plain = await runPodOf(workload, {
     service: label,
     storage: { service: project.file?.services[name], claims: [...claims, ...planned] },
@@ -104,7 +107,7 @@ export async function run(name: string, command: readonly string[], flags: RunFl
       }
       return remoteCommand(project.endpoint, containerOf(pod), null, { ...streams, stdin: input(), signal });
     });
-    process.exitCode = await until({ pollMs: 300, signal }, async () => {
+    process.exitCode = await untilChanged(client, [watchOf(manifest)], { pollMs: 300, signal }, async () => {
       const current = await client.get<Pod>(manifest);
       if (current === null) throw new Error(`the pod ${pod.metadata.name} was deleted`);
       const end = withFirst(current, label).status?.containerStatuses?.[0]?.state?.terminated;
@@ -132,12 +135,11 @@ async function asDeployed(
     workload = service?.workloads[0];
   if (service === undefined || workload === undefined || serviceOf(workload) !== service.label)
     throw new Error(guestCannotRun(name));
+  refuseManualRun(workload);
   const needed = flags.deps ? await withDependencies(project, [service]) : [];
   const stopped = needed.filter(
     ({ label, workloads, pods }) =>
-      label !== service.label &&
-      workloads[0]?.kind === 'Deployment' &&
-      !pods.some((pod) => isRunning(pod) || isFinished(pod)),
+      label !== service.label && isServer(workloads[0]) && !pods.some((pod) => isRunning(pod) || isFinished(pod)),
   );
   if (stopped.length > 0) await locked(project, 'run', 'run', (held) => startServices(held, stopped, done));
   return workload;

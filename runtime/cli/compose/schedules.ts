@@ -1,7 +1,6 @@
 // `shoal compose schedules`: a project's scheduled commands, how their last runs ended, and what they printed.
 
 import { stripVTControlCharacters } from 'node:util';
-import { conditionOf } from '../../../cluster/objects/conditions.ts';
 import { textAt } from '../../../cluster/objects/fields.ts';
 import { endOf } from '../../../cluster/objects/kinds/job.ts';
 import type { CronJob, Job } from '../../../cluster/objects/kinds/job.ts';
@@ -19,6 +18,7 @@ import { terminationOf } from '../../admin/deploy/live/verdict.ts';
 import { computer } from '../../client/computer.ts';
 import { openClient } from '../../client/requests.ts';
 import { table } from '../../client/table.ts';
+import { wasLostWhileReady } from '../../../cluster/objects/records/applications/outages.ts';
 
 export interface SchedulesFlags extends ProjectFlags {
   readonly output: 'text' | 'json';
@@ -91,7 +91,7 @@ const lastPodOf = (job: Job, pods: readonly Pod[]): Pod | undefined =>
 function runOf(job: Job, pod: Pod | undefined): Run {
   const run = { name: job.metadata.name, startedAt: job.metadata.creationTimestamp, endedAt: null, cause: null };
   const end = endOf(job);
-  if (end === null && pod !== undefined && isOnLostNode(pod))
+  if (end === null && pod !== undefined && wasLostWhileReady(pod))
     return { ...run, outcome: 'waiting', cause: `its node ${pod.spec.nodeName} is not ready` };
   if (end === null && pod?.status?.phase !== 'Pending' && pod !== undefined) return { ...run, outcome: 'running' };
   if (end === null) return { ...run, outcome: 'waiting', cause: obstacleOf(pod) };
@@ -99,8 +99,6 @@ function runOf(job: Job, pod: Pod | undefined): Run {
   if (end.type === 'Complete') return { ...run, endedAt, outcome: 'succeeded' };
   return { ...run, endedAt, outcome: 'failed', cause: failureOf(job, pod) };
 }
-
-const isOnLostNode = ({ status }: Pod): boolean => conditionOf(status?.conditions, 'Ready')?.reason === 'NodeNotReady';
 
 function obstacleOf(pod: Pod | undefined): string | null {
   const unplaced = pod?.status?.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');

@@ -1,13 +1,15 @@
 // `shoal compose stats`: each service's CPU and memory use, its memory peak, and a reservation that would cover the
-// peak.
+// peak. Where services use GPUs, it adds the memory that each holds there, and the cards.
 
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { memoryPath } from '../../../cluster/protocol/memory.ts';
-import type { WorkloadUse } from '../../../cluster/protocol/memory.ts';
+import type { NamespaceUse, WorkloadUse } from '../../../cluster/protocol/memory.ts';
 import { openProject, servicesOf } from '../../admin/compose/project.ts';
 import type { LiveService, ProjectFlags } from '../../admin/compose/project.ts';
+import { computer } from '../../client/computer.ts';
 import { table } from '../../client/table.ts';
+import { gpuLines } from '../status/gpus.ts';
 import { formatted } from './ps.ts';
 
 export interface StatsFlags extends ProjectFlags {
@@ -20,10 +22,11 @@ export async function stats(names: readonly string[], flags: StatsFlags): Promis
   const project = await openProject(flags);
   const [services, uses] = await Promise.all([
     servicesOf(project, names),
-    project.client.request<{ items: WorkloadUse[] }>('GET', `${memoryPath}/${project.namespace}`),
+    project.client.request<NamespaceUse>('GET', `${memoryPath}/${project.namespace}`),
   ]);
   const shown = services.filter(({ pods }) => flags.all === true || names.length > 0 || pods.some(isActive));
-  for (const line of statsLines(shown, uses.items, flags.format)) console.log(line);
+  const cards = flags.format === 'table' && uses.gpus !== undefined ? ['', ...gpuLines(uses.gpus)] : [];
+  for (const line of [...statsLines(shown, uses.items, flags.format), ...cards]) computer().console.log(line);
 }
 
 const columns = {
@@ -33,6 +36,7 @@ const columns = {
   MemUsage: 'MEMORY',
   MemPeak: 'PEAK',
   MemReserved: 'RESERVED',
+  GPUMemUsage: 'GPU MEMORY',
   MemSuggested: 'SUGGESTED',
 } as const;
 
@@ -41,8 +45,11 @@ type Row = Record<string, string | number | null>;
 export function statsLines(services: readonly LiveService[], uses: readonly WorkloadUse[], format: string): string[] {
   const rows = services.map((service) => rowOf(service, uses));
   if (format !== 'table') return formatted(rows, format);
-  const cells = rows.map((row) => Object.keys(columns).map((key) => String(row[key])));
-  return [table(Object.values(columns), cells)];
+  const hasGpus = uses.some(({ gpuBytes }) => gpuBytes !== undefined);
+  const shown = Object.entries(columns).filter(([key]) => hasGpus || key !== 'GPUMemUsage');
+  const titles = shown.map(([, title]) => title);
+  const cells = rows.map((row) => shown.map(([key]) => String(row[key])));
+  return [table(titles, cells)];
 }
 
 /** Builds a service's row. Services that share a network namespace run in one pod, so each shows that pod's totals. */
@@ -61,9 +68,11 @@ function rowOf({ name, workloads, pods }: LiveService, uses: readonly WorkloadUs
     MemPeak: text(peakBytes),
     MemReserved: text(requestBytes),
     MemSuggested: suggestedBytes === null ? '-' : `mem_reservation: ${Math.floor(suggestedBytes / 2 ** 20)}m`,
+    GPUMemUsage: text(use?.gpuBytes ?? null),
     UsageBytes: useBytes,
     PeakBytes: peakBytes,
     ReservedBytes: requestBytes,
     SuggestedBytes: suggestedBytes,
+    GPUBytes: use?.gpuBytes ?? null,
   };
 }

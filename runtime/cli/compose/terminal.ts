@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { withProjectLock } from '../../admin/deploy/live/lock.ts';
 import type { LiveProject } from '../../admin/compose/project.ts';
 import type { CommandEvent } from '../../admin/deploy/releases/operation.ts';
-import { namespaceFor } from '../../admin/deploy/live/history.ts';
+import { requireOwnNamespace } from '../../admin/deploy/live/history.ts';
 import { claimNamespace, requireAllowed } from '../../admin/deploy/releases/release-store.ts';
 import { namespaceOf } from '../../admin/deploy/translate/translate.ts';
 import { computer } from '../../client/computer.ts';
@@ -77,8 +77,7 @@ export async function withOwnNamespace<T>(
     computer().console.error(`The project ${name} didn't exist, so it was created. Nothing is deployed in it yet.`);
   }
   return locked(project, command, 'copy', async (held) => {
-    if ((await namespaceFor(held.client, name)) !== namespace)
-      throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
+    await requireOwnNamespace(held.client, name, namespace);
     await claimNamespace(held.client, namespace, name);
     return work(held);
   });

@@ -4,17 +4,19 @@ import { once } from 'node:events';
 import { stringify } from 'yaml';
 import type { Client } from '../../../sdk/client.ts';
 import { readAccounts } from '../../admin/compose/image-accounts.ts';
-import { guestCannotRun } from '../../admin/compose/run-pod.ts';
+import { guestCannotRun, refuseManualRun } from '../../admin/compose/run-pod.ts';
 import { isUnnamedClaim } from '../../admin/compose/run-volumes.ts';
 import { projectClient } from '../../admin/deploy/live/client.ts';
 import type { PatientClient } from '../../admin/deploy/live/client.ts';
 import { openCompose, withAllProfiles } from '../../admin/deploy/compose/compose.ts';
 import type { Compose } from '../../admin/deploy/compose/compose.ts';
 import { exportOf } from '../../admin/deploy/live/exports.ts';
-import { namespaceFor } from '../../admin/deploy/live/history.ts';
+import { namespaceFor, requireOwnNamespace } from '../../admin/deploy/live/history.ts';
 import { findIn, workloadsIn, write } from '../../admin/deploy/live/installed.ts';
 import { dataElsewhere } from '../../admin/deploy/changes/local-data.ts';
 import { localEdits } from '../../admin/deploy/changes/local-edits.ts';
+import { askBuilder } from '../../admin/deploy/images/build-images.ts';
+import { buildsEverything } from '../../admin/deploy/images/image-decisions.ts';
 import { inspectLocal } from '../../admin/deploy/images/local-images.ts';
 import { withProjectLock } from '../../admin/deploy/live/lock.ts';
 import { commitIn } from '../../admin/deploy/releases/origin.ts';
@@ -39,10 +41,12 @@ import { imageNameOf } from '../../admin/deploy/translate/project.ts';
 import { namespaceOf, objectsOf, translate } from '../../admin/deploy/translate/translate.ts';
 import type { Plan } from '../../admin/deploy/translate/translate.ts';
 import type { Unit } from '../../admin/deploy/translate/workload.ts';
+import { newBlanks } from '../../admin/deploy/variables/blanks.ts';
 import { usageOf } from '../../admin/deploy/variables/usage.ts';
 import { vanishingValues } from '../../admin/deploy/variables/vanishing.ts';
 import { openWithStored } from '../../admin/deploy/variables/with-stored.ts';
 import { rollbackTarget } from '../../admin/deploy/releases/way-back.ts';
+import { ahead } from '../../client/at-once.ts';
 import { computer } from '../../client/computer.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
@@ -60,7 +64,7 @@ import { announceVolumes, folderQuestion } from '../../admin/deploy-steps/plan.t
 import { objectsForNewCluster } from './print-new.ts';
 import { warnOnce } from './repeated-warnings.ts';
 import { release } from '../../admin/deploy-steps/release.ts';
-import { addressLines, reportDomains, warn } from '../../admin/deploy-steps/report.ts';
+import { addressLines, askForDomains, reportDomains, warn } from '../../admin/deploy-steps/report.ts';
 import { shortageWarnings } from './shortages.ts';
 import { rollBackProject } from '../../admin/deploy-steps/rollback.ts';
 import { checkStored, openIfReachable } from './stored-variables.ts';
@@ -106,9 +110,11 @@ export function prepareRun(
     async (client, { plan, facts }, releaseIt) => {
       const unit = plan.units.find(({ name }) => name === objectName(service));
       if (unit === undefined) throw new Error(guestCannotRun(service));
+      refuseManualRun(unit.workload);
+      // As in Compose, `run` leaves out the hooks of its own service.
       const needed = withUnits(
         plan,
-        plan.units.filter(({ name }) => name !== unit.name),
+        plan.units.filter(({ name, workload }) => name !== unit.name && notesOf(workload)?.hookOf !== unit.name),
       );
       const isNeeded = (claim: Manifest): boolean =>
         needed.claims.includes(claim) || (!isUnnamedClaim(claim) && findIn(facts.installed, claim) === undefined);
@@ -140,6 +146,9 @@ async function withPrepared<T>(
     compose.read().then(async (active) => checkoutOf(compose, await withAllProfiles(compose, active), flags)),
   ]);
   const isKnownToExist = namespace === usualName && usualNamespace !== null;
+  const { build = true, unset = [] } = flags;
+  const hasBuilds = services.some((name) => project.services[name]?.build !== undefined);
+  const willBuild = hasBuilds && buildsEverything(build) && flags.dryRun !== true;
   const request: Request = {
     compose,
     project,
@@ -156,7 +165,8 @@ async function withPrepared<T>(
               namespace,
               createProgress(isForRun ? computer().process.stderr : computer().process.stdout),
             ),
-    build: flags.build ?? true,
+    build,
+    builder: willBuild ? askBuilder() : undefined,
     oneOff,
     readAccounts: (where, ...args) => readAccounts({ client, endpoint, namespace: where }, ...args),
     ask: flags.dryRun === true ? undefined : folderQuestion(flags),
@@ -167,14 +177,15 @@ async function withPrepared<T>(
   };
   const target = namespaceOf({ namespace });
   if (flags.dryRun !== true && !isKnownToExist && (await client.get(target)) === null) {
-    await checkDraft(client, request);
+    const { plan } = await checkDraft(client, request);
+    checkVanishing(await newBlanks(request, { usage, plan, installed: [], before: [] }), unset);
     await client.apply(target);
   }
-  return changeProject(endpoint, project.name, namespace, flags, async (locked, interruption) => {
-    const [draft, store] = await Promise.all([
-      checkDraft(locked, request),
-      openReleases(locked, namespace, project.name),
-    ]);
+  return changeProject(endpoint, namespace, flags, async (locked, interruption) => {
+    // None of these writes, so they needn't wait for the check that the namespace is still this project's.
+    const reading = ahead(Promise.all([checkDraft(locked, request), openReleases(locked, namespace, project.name)]));
+    await requireOwnNamespace(locked, project.name, namespace);
+    const [draft, store] = await reading;
     const { installed } = draft.facts;
     const { isProtected } = draft.facts;
     const before = deployedUnits(store.get());
@@ -184,14 +195,17 @@ async function withPrepared<T>(
     if (before.length === 0 && deployed.length > 0) await nameFilesRead(compose, flags);
     checkStored(compose, installed, project.name, flags);
     const comparison = { usage, plan: draft.plan, installed, before };
-    const { unset = [] } = flags;
     const isWhole = !flags.services?.length;
     const isAffected = ({ name }: Unit): boolean =>
       services.map(objectName).includes(name) || (isWhole && serviceNamed(checkout, name) === undefined);
     const affected = before.filter(isAffected).map((unit) => withLastFiles(unit, store.get()));
     if (isProtected)
       checkFiles([...leftOutFiles(checkout, affected), ...overruledFiles(checkout, affected)], unset, isForRun);
-    const vanishing = vanishingValues(comparison, deployed);
+    const lost = vanishingValues(comparison, deployed);
+    const blanks = (await newBlanks(request, comparison)).filter(
+      ({ variable, service }) => !lost.some((each) => each.variable === variable && each.service === service),
+    );
+    const vanishing = [...lost, ...blanks];
     checkVanishing(isProtected ? vanishing : vanishing.filter(harmsPreview), unset);
     if (isForRun && isProtected) warnOfVanishing(vanishingValues(comparison, [oneOff]));
     const prepared = await prepare(locked, request, draft);
@@ -203,6 +217,7 @@ async function withPrepared<T>(
       const { risks, warnings } = await dataElsewhere(locked, newClaims, {
         project: project.name,
         directory: compose.directory,
+        nodes: prepared.facts.nodes,
       });
       // Scripts call `run` often, so it repeats only what concerns the files that its command sees.
       const relevant = prepared.warnings.filter(
@@ -216,7 +231,8 @@ async function withPrepared<T>(
       const choices = { ...prepared.choices, ...settled, ...(!isForRun && warned) };
       [...warnings, ...(await keptVolumeWarnings(locked, namespace, newClaims))].forEach(warn);
       const workloads = prepared.plan.units.map(({ workload }) => workload);
-      if (flags.dryRun !== true) (await localEdits(locked, namespace, compose.directory, workloads)).forEach(warn);
+      if (flags.dryRun !== true)
+        (await localEdits(locked, namespace, compose.directory, workloads, prepared.facts)).forEach(warn);
       announceVolumes(newClaims, prepared.choice);
       const inFile = (await compose.allServices()).map(objectName);
       const next = { ...prepared, choices, plan, store, project, inFile, risks, isForRun, commit };
@@ -233,7 +249,6 @@ async function withPrepared<T>(
 /** Runs `work` under the project's lock. */
 async function changeProject<T>(
   endpoint: Endpoint,
-  project: string,
   namespace: string,
   flags: DeployFlags,
   work: (locked: PatientClient, interruption: Interruption) => Promise<T>,
@@ -246,17 +261,14 @@ async function changeProject<T>(
     endpoint,
     namespace,
     { holder: 'shoal deploy', waiting: computer().console.error },
-    async (locked) => {
-      if ((await namespaceFor(locked, project)) !== namespace)
-        throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
-      return Promise.race([
+    (locked) =>
+      Promise.race([
         work(locked, interruption),
         once(computer().process, 'SIGINT', { signal: ended.signal }).then(() => {
           interrupted.abort();
           return null;
         }),
-      ]);
-    },
+      ]),
   ).finally(() => ended.abort());
   if (result === null) {
     computer().console.error(`\nInterrupted. What has begun goes on in the cluster; ${interruption.advice}.`);
@@ -268,8 +280,9 @@ async function changeProject<T>(
 async function sayAddresses(flags: DeployFlags, plan: Plan): Promise<void> {
   if (flags.dryRun === true) return;
   const client = clientFor(flags);
+  const domains = ahead(askForDomains(client, plan));
   for (const line of await addressLines(client, plan)) computer().console.log(line);
-  await reportDomains(client, plan);
+  await reportDomains(client, plan, await domains);
 }
 
 /** Runs `shoal deploy --rollback`. It reads the compose file only if the flags don't name the project. */
@@ -281,9 +294,10 @@ async function rollBack(flags: DeployFlags): Promise<void> {
     namespace = await namespaceFor(client, name);
   // The lock needs the namespace.
   const { number } = rollbackTarget(await readReleases(client, namespace), namespace, flags.to);
-  const restored = await changeProject(endpoint, name, namespace, flags, (locked) =>
-    rollBackProject(locked, { project: name, namespace, expected: number }, flags),
-  );
+  const restored = await changeProject(endpoint, namespace, flags, async (locked) => {
+    await requireOwnNamespace(locked, name, namespace);
+    return rollBackProject(locked, { project: name, namespace, expected: number }, flags);
+  });
   await sayAddresses(flags, restored);
 }
 

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { examine } from '../../admin/doctor/examine.ts';
 import { formatFindings, hasFailures } from '../../admin/doctor/finding.ts';
 import { examineFloatingIps } from '../../admin/doctor/floating-ips.ts';
+import { checkReload } from '../../admin/doctor/gpu.ts';
 import { checkPaths } from '../../admin/doctor/pod-network.ts';
 import { checkWorker } from '../../admin/doctor/worker.ts';
 import { checkReachable } from '../../admin/machine/reachable.ts';
@@ -17,7 +18,7 @@ export async function doctor(
   const dir = resolve(flags.dir);
   // As in `shoal join`, the way to the member decides this node's address.
   const settings = await merged({ ...flags, dir, ...(member === undefined ? {} : { peer: [member] }) }, null);
-  const findings = [...(await examine(dir, settings, member)), ...(await checkPaths(dir))];
+  const findings = [...(await examine(dir, settings, member)), ...(await checkReload()), ...(await checkPaths(dir))];
   if (settings.role === 'worker' && settings.membership === 'member')
     findings.push(await checkWorker(dir, settings.name));
   findings.push(...(await examineFloatingIps(dir, settings, member !== undefined)));

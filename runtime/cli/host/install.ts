@@ -14,6 +14,7 @@ import { neededPorts } from '../../admin/firewall/needs.ts';
 import type { Opening } from '../../admin/firewall/host-firewall.ts';
 import type { FirewallNeeds } from '../../admin/firewall/needs.ts';
 import { flushFileSystems } from '../../host/flush.ts';
+import { containersLosingGpus, reloadDamage } from '../../host/gpu-reload.ts';
 import { nodeFlags } from '../../host/node-flags.ts';
 import { refuseForeignFiles } from '../../host/ownership.ts';
 import { readSettings, writeSettings } from '../../peer/settings.ts';
@@ -73,6 +74,7 @@ export async function install(member: string | undefined, given: InstallFlags, c
     throw new Error(
       `${unchanged(flags)}; fix the failures above${flags.brief === true ? '' : ', or pass --skip-checks'}`,
     );
+  await announceReload(flags);
 
   const wasInstalled = existsSync(servicePaths.unit);
   // From here on, `shoal uninstall` finds what there is to undo.
@@ -98,6 +100,14 @@ export async function install(member: string | undefined, given: InstallFlags, c
 /** `shoal add` passes `--brief`, and has installed packages by then. */
 const unchanged = ({ brief }: InstallFlags): string =>
   brief === true ? 'its service was not changed' : 'nothing was changed';
+
+/** At a terminal, the owner can put the installation off. */
+async function announceReload(flags: InstallFlags): Promise<void> {
+  const atRisk = await containersLosingGpus();
+  if (atRisk.length === 0) return;
+  console.log(`warning: this reloads systemd, which ${reloadDamage(atRisk)}`);
+  if (process.stdin.isTTY && !(await confirmed('Go on?'))) throw new Error(unchanged(flags));
+}
 
 async function refuseOtherPeer(dir: string): Promise<void> {
   const installed = installedDirectory() ?? dir,

@@ -8,6 +8,7 @@ import type { PeerStatus } from '../../../actors/member/status/status.ts';
 import { readSettings } from '../../peer/settings.ts';
 import { agreed } from '../../client/ask.ts';
 import { closeFirewall } from '../../admin/firewall/host-firewall.ts';
+import { containersLosingGpus, reloadDamage } from '../../host/gpu-reload.ts';
 import { runningPeer } from '../../host/pid.ts';
 import { removePeer } from '../../admin/machine/remove-peer.ts';
 import { removeServiceConfig, removeServiceUnit } from '../../admin/service/service-files.ts';
@@ -44,7 +45,10 @@ export async function uninstall(flags: UninstallFlags): Promise<void> {
     );
   } else await removeData(dir, flags);
   removeServiceUnit();
-  await systemctl('daemon-reload');
+  const atRisk = await containersLosingGpus();
+  // The service is stopped and disabled either way.
+  if (atRisk.length === 0) await systemctl('daemon-reload');
+  else console.log(`Left out \`systemctl daemon-reload\`, because that ${reloadDamage(atRisk)}.`);
   console.log('Removed the service.');
 }
 

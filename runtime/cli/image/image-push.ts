@@ -2,6 +2,7 @@
 
 import { styleText } from 'node:util';
 import { runtimeOf } from '../../../actors/agents/pod/runtime-fit.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 import { fullName, parseImageName, shortName } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import { buildFor } from '../../../cluster/objects/records/images/stored-images.ts';
@@ -9,9 +10,11 @@ import type { Build } from '../../../cluster/objects/records/images/stored-image
 import type { Node } from '../../../cluster/objects/types.ts';
 import { capabilitiesOf } from '../../../cluster/ports/engine-capabilities.ts';
 import { architectureOf } from '../../admin/deploy/images/build-platforms.ts';
-import { pushImage } from '../../admin/images/push.ts';
+import { exportFromDocker } from '../../admin/images/docker-export.ts';
+import type { Export } from '../../admin/images/docker-export.ts';
+import { heldLayers, pushImage } from '../../admin/images/push.ts';
 import type { Push, PushEvent } from '../../admin/images/push.ts';
-import { isArchive, openArchive, openFromDocker } from '../../admin/images/source.ts';
+import { isArchive, openArchive } from '../../admin/images/source.ts';
 import type { Source } from '../../admin/images/source.ts';
 import { endpointOf } from '../../client/kubeconfig.ts';
 import { openClient } from '../../client/requests.ts';
@@ -37,7 +40,7 @@ export async function push(sources: readonly string[], flags: PushFlags): Promis
     tick = throttled(progress);
   const warn = (text: string): void => progress.note(styleText('yellow', `warning: ${text}`));
   for (const argument of sources) {
-    const { source, name } = await open(argument, renamed, (bytes) => tick(`reading ${argument}: ${megabytes(bytes)}`));
+    const { source, name } = await showReading(argument, progress, (watch) => open(argument, renamed, flags, watch));
     try {
       if (name !== null && source.images.length > 1)
         throw new WrongCall(`--as names one image, but ${argument} holds ${source.images.length}`);
@@ -88,42 +91,74 @@ export async function pushUntagged(
   progress = createProgress(),
 ): Promise<string[]> {
   const tick = throttled(progress);
-  const onRead = (bytes: number): void => tick(`reading ${images.join(', ')}: ${megabytes(bytes)}`);
-  const nodes = await nodesOf(flags);
-  const source = await openFromDocker(
-    images.map((image) => shortName(fullName(imageName(image)))),
-    onRead,
-  );
+  const names = images.map((image) => shortName(fullName(imageName(image))));
+  const scopeOf = memoize((repository: string) => imageScope(flags, 'create', repository, namespace));
+  const { repository } = imageName(images[0] ?? '');
+  const held = async (digests: readonly string[]): ReturnType<typeof heldLayers> =>
+    heldLayers(endpointOf(flags), repository, await scopeOf(repository), digests);
+  const [nodes, source] = await Promise.all([
+    nodesOf(flags),
+    showReading(images.join(', '), progress, (watch) => exportFromDocker({ names, held, ...watch })),
+    scopeOf(repository),
+  ]);
 
-  async function pushOne(image: string, archived: Source['images']): Promise<string> {
+  async function pushOne(image: string, onSent: () => void): Promise<string> {
+    const named = source.images.filter((each) => each.names.some((name) => isNameOf(image, name)));
+    // Push an image on its own if its name isn't found in the export. The container engine may have renamed it, as
+    // Podman does with `localhost/`.
+    if (images.length > 1 && named.length === 0)
+      return (await pushUntagged([image], flags, namespace, progress)).join();
+    const archived = images.length === 1 ? source.images : named;
     const builds = archived.flatMap((each) => each.builds).filter(({ platform }) => platform.startsWith('linux/'));
     if (builds.length === 0) throw new Error(`${image} is not a Linux image`);
     checkNodes(image, builds, nodes, (text) => progress.note(styleText('yellow', `warning: ${text}`)));
     const { digest } = await pushImage(endpointOf(flags), {
       names: [{ ...imageName(image), tag: null }],
-      namespace: await imageScope(flags, 'create', imageName(image).repository, namespace),
+      namespace: await scopeOf(imageName(image).repository),
       builds,
       read: source.read,
-      report: (event) => show(image, event, progress, tick),
+      report(event) {
+        show(image, event, progress, tick);
+        if (event.type === 'sent') onSent();
+      },
     });
     progress.done(`pushed ${image}@${digest}`);
     return digest;
   }
 
+  const pushes: Promise<string>[] = [];
   try {
-    const digests: string[] = [];
+    // The uploads take turns, so that a shared layer is sent once. The waits for the copies overlap.
     for (const image of images) {
-      const named = source.images.filter(({ names }) => names.some((name) => isNameOf(image, name)));
-      if (images.length === 1) digests.push(await pushOne(image, source.images));
-      else if (named.length > 0) digests.push(await pushOne(image, named));
-      // Push an image on its own if its name isn't found in the export. The container engine may have renamed it, as
-      // Podman does with `localhost/`.
-      else digests.push(...(await pushUntagged([image], flags, namespace, progress)));
+      const sent = Promise.withResolvers<void>();
+      const pushed = pushOne(image, sent.resolve);
+      pushes.push(pushed);
+      await Promise.race([sent.promise, pushed]);
     }
-    return digests;
+    return await Promise.all(pushes);
   } finally {
+    await Promise.allSettled(pushes);
     await source.close();
   }
+}
+
+type ExportWatch = Pick<Export, 'onRead' | 'onFallback'>;
+
+/** Docker's classic store sends nothing until it has written the whole export, so time passes without bytes. */
+async function showReading<T>(what: string, progress: Progress, read: (watch: ExportWatch) => Promise<T>): Promise<T> {
+  const tick = throttled(progress);
+  const startMs = performance.now();
+  let hasBytes = false;
+  const timer = setInterval(() => {
+    if (!hasBytes) tick(`waiting for the export of ${what}: ${Math.round((performance.now() - startMs) / 1_000)} s`);
+  }, 1_000);
+  return read({
+    onRead(bytes) {
+      hasBytes = bytes > 0;
+      if (hasBytes) tick(`reading ${what}: ${megabytes(bytes)}`);
+    },
+    onFallback: (reason) => progress.note(`exported all of ${what}, not only the new layers: ${reason}`),
+  }).finally(() => clearInterval(timer));
 }
 
 function isNameOf(image: string, spelling: string): boolean {
@@ -135,15 +170,19 @@ function isNameOf(image: string, spelling: string): boolean {
 async function open(
   argument: string,
   renamed: ImageName | null,
-  onRead: (bytes: number) => void,
+  flags: ScopeFlags,
+  watch: ExportWatch,
 ): Promise<{ source: Source; name: ImageName | null }> {
-  if (await isArchive(argument)) return { source: await openArchive(argument, onRead), name: renamed };
+  if (await isArchive(argument)) return { source: await openArchive(argument, watch.onRead), name: renamed };
   const isId = /^(sha256:)?[0-9a-f]{12}([0-9a-f]{52})?$/.test(argument),
     given = isId ? null : imageName(argument);
   const name = renamed ?? (given?.digest === null ? given : null);
   if (name === null) throw new WrongCall(`${argument} has no tag; give it one with --as NAME:TAG`);
   // Without a tag, Docker would save every tag of the repository.
-  return { source: await openFromDocker([given === null ? argument : shortName(fullName(given))], onRead), name };
+  const names = [given === null ? argument : shortName(fullName(given))];
+  const held = async (digests: readonly string[]): ReturnType<typeof heldLayers> =>
+    heldLayers(endpointOf(flags), name.repository, await imageScope(flags, 'create', name.repository), digests);
+  return { source: await exportFromDocker({ names, held, ...watch }), name };
 }
 
 /** `renamed` replaces the archive's own names. Images without a name are left out. */

@@ -3,7 +3,7 @@
 
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cachedDataVersionTag } from 'node:v8';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 import { compileCacheDir } from '../../host/compile-cache.ts';
@@ -32,10 +32,15 @@ export function compileWithCache(source: Buffer, filename: string, use: string):
   }
   const script = new Script(source.toString(), { filename, ...(cachedData && { cachedData }) });
   const isCached = cachedData !== undefined && script.cachedDataRejected !== true;
+  // In a long run, V8 drops code that hasn't run lately. Without the script's top level, a cache would still be
+  // accepted, and every later run would parse the whole script.
+  if (!isCached) setFlagsFromString('--no-flush-bytecode');
   return {
     script,
     keep() {
       if (isCached) return;
+      // The cache is valid only under the flags that it is taken with.
+      setFlagsFromString('--flush-bytecode');
       try {
         mkdirSync(folder, { recursive: true, mode: 0o700 });
         const data = script.createCachedData();

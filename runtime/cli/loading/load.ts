@@ -41,12 +41,19 @@ async function startBundle(): Promise<{ finished?: Promise<void> } | null> {
     exposeCollector();
   }
   const file = join(root, isCheckout ? checkoutBundleFile : releaseBundle);
-  const { script, keep } = compileWithCache(source, file, isPeer ? 'peer' : 'command');
+  const { script, keep } = compileWithCache(source, file, isPeer ? 'peer' : useOf(process.argv.slice(2)));
   if (isPeer) onStarted(keep);
   else process.once('exit', keep);
   const module: Parameters<BundledProgram>[0] = { exports: {} };
   (script.runInThisContext() as BundledProgram)(module, createRequire(file), metaOf, (url) => import(url));
   return module.exports;
+}
+
+/** The cache holds what its first run has compiled, so the everyday commands don't share theirs with any other. */
+function useOf(words: readonly string[]): string {
+  if (words.some((word) => ['--help', '-h', '--version', '-V'].includes(word))) return 'help';
+  if (words[0] === 'compose') return words.includes('up') || words.includes('run') ? 'deploy' : 'compose';
+  return words[0] === 'deploy' ? 'deploy' : 'command';
 }
 
 async function findBundle(): Promise<Buffer | null> {

@@ -1,14 +1,13 @@
 // The frame around every page: navigation, the state of the connection, and signing in.
 
 import type { FunctionComponent, VNode } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { dashboardLimits } from '../../../cluster/limits/dashboard.ts';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { durationText } from '../../../cluster/objects/values/amounts.ts';
 import type { RequestError } from './data/api.ts';
 import { capitalize, plural } from './data/format.ts';
-import { usePoll } from './data/poll.ts';
+import { covers } from './data/health.ts';
 import { useRoute } from './data/route.ts';
-import { loadView } from './data/view.ts';
+import { useView } from './data/use-view.ts';
 import type { PageProps, View } from './data/view.ts';
 import { Header } from './header.tsx';
 import { ApplicationsPage } from './pages/applications.tsx';
@@ -22,6 +21,7 @@ import { RehearsalPage } from './pages/rehearsal.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
 import { StoragePage } from './pages/storage.tsx';
 import { TimelinePage } from './pages/timeline.tsx';
+import { IsOutdated } from './parts/layout.tsx';
 import { Banner, Empty, Loaded, Prose } from './parts/notices.tsx';
 
 const pages = new Map<string, FunctionComponent<PageProps>>([
@@ -47,12 +47,7 @@ export function App(): VNode {
   const route = useRoute();
   const [section = '', parent] = route.path;
   const namespace = (section === 'nodes' ? '' : parent) ?? route.query['namespace'] ?? '';
-  const { data, error } = usePoll(namespace, loadView);
-
-  // While another namespace loads, the last view keeps the page, and with it the focus, in place.
-  const last = useRef<View | null>(null);
-  if (data !== null || error?.status === 401) last.current = data;
-  const view = last.current;
+  const { view, error, ageMs } = useView(namespace);
 
   const main = useRef<HTMLElement>(null);
   const address = route.path.join('/');
@@ -62,8 +57,6 @@ export function App(): VNode {
     scrollTo(0, 0);
   }, [address]);
 
-  const ageMs = useAge(view);
-  const isStale = error !== null || ageMs > dashboardLimits.staleMs;
   if (error?.status === 401) return <SignInPage error={error} />;
   const Page = pages.get(section) ?? NotFoundPage;
   return (
@@ -71,27 +64,26 @@ export function App(): VNode {
       <button class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <Header section={section} view={view} isStale={isStale} />
+      <Header section={section} view={view} />
       <main ref={main} tabIndex={-1}>
-        {view !== null && (isStale ? <StaleBanner ageMs={ageMs} error={error} /> : <Warnings view={view} />)}
-        <div class={isStale ? 'page stale' : 'page'}>
+        {view !== null && (view.isLost ? <StaleBanner ageMs={ageMs} error={error} /> : <Warnings view={view} />)}
+        {view?.isLost && !covers(view, namespace) && (
+          <Banner tone="warn" title="Other namespaces are unknown">
+            This page has only loaded {view.workloads.namespace}.
+          </Banner>
+        )}
+        <div class={view?.isLost ? 'page stale' : 'page'}>
           <Loaded from={{ data: view, error: view === null ? error : null }}>
-            {(loaded) => <Page key={address} view={loaded} route={route} />}
+            {(loaded) => (
+              <IsOutdated.Provider value={loaded.isOutdated}>
+                <Page key={address} view={loaded} route={route} />
+              </IsOutdated.Provider>
+            )}
           </Loaded>
         </div>
       </main>
     </>
   );
-}
-
-/** A request that hangs reports no error for a long time, so the age of the view is watched too. */
-function useAge(view: View | null): number {
-  const [nowMs, setNow] = useState(0);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || setNow(Date.now()), 2 * dashboardLimits.refreshMs);
-    return () => clearInterval(timer);
-  }, [view]);
-  return nowMs - (view?.receivedMs ?? nowMs);
 }
 
 function StaleBanner({ ageMs, error }: { ageMs: number; error: RequestError | null }): VNode {

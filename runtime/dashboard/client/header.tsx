@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { View } from './data/view.ts';
+import type { Marked, View } from './data/view.ts';
 import { Status } from './parts/layout.tsx';
 
 /** The first section of each is the one that it links to. */
@@ -17,7 +17,7 @@ const navigation = {
   Rehearsal: ['rehearsal'],
 };
 
-export function Header({ section, view, isStale }: { section: string; view: View | null; isStale: boolean }): VNode {
+export function Header({ section, view }: { section: string; view: View | null }): VNode {
   return (
     <header class="top">
       <span class="brand">
@@ -33,7 +33,7 @@ export function Header({ section, view, isStale }: { section: string; view: View
       </nav>
       {view !== null && (
         <>
-          <Status tone={isStale ? 'warn' : 'good'} status={isStale ? 'Reconnecting' : `Live from ${view.peer}`} />
+          <Status {...connectionOf(view)} />
           <span class="user muted" title={`Signed in as ${view.user}`}>
             {view.user}
           </span>
@@ -42,6 +42,12 @@ export function Header({ section, view, isStale }: { section: string; view: View
       <ThemePicker />
     </header>
   );
+}
+
+function connectionOf({ isLost, isOutdated, quorum, peer }: View): Marked {
+  if (isLost) return { tone: 'warn', status: 'Reconnecting' };
+  if (!quorum) return { tone: 'bad', status: `No quorum at ${peer}` };
+  return isOutdated ? { tone: 'warn', status: `${peer} is behind` } : { tone: 'good', status: `Live from ${peer}` };
 }
 
 function ThemePicker(): VNode {

@@ -1,14 +1,14 @@
 // containerd's images as files on its disk.
 
-import { stat } from 'node:fs/promises';
 import { textsAt } from '../../../cluster/objects/fields.ts';
-import { runTool } from '../../host/command.ts';
 import { flushFileSystems } from '../../host/flush.ts';
+import { endAbandonedLeases } from '../images/abandoned-leases.ts';
 import { sandboxImage } from '../images/archive.ts';
 import type { EngineDisk } from '../images/durable-images.ts';
+import { criNamespace } from './client.ts';
 import type { CriClient } from './client.ts';
 import type { Containers } from './containers.ts';
-import { ctrFlags, exportImage, readConfig } from './images.ts';
+import { exportImage, readConfig } from './images.ts';
 import { sandboxReady } from './messages.ts';
 import type { Sandboxes } from './sandboxes.ts';
 import { containerdStorage } from './usage.ts';
@@ -24,7 +24,7 @@ export function containerdImageDisk(cri: CriClient, containers: Containers, sand
       return exportImage(cri, names.length > 0 ? names : [id], signal);
     },
     async release(image) {
-      await endAbandonedLeases(cri);
+      await endAbandonedLeases(cri.socket, criNamespace);
       const users = (await containers.list()).filter(({ imageId }) => imageId === image.id);
       if (users.some(({ state }) => state === 'running')) return;
       for (const { id } of users) await containers.remove(id);
@@ -36,15 +36,4 @@ export function containerdImageDisk(cri: CriClient, containers: Containers, sand
       }
     },
   };
-}
-
-/** A pull or an import holds its layers by a lease. If containerd ended in the middle of it, that lasts another day. */
-async function endAbandonedLeases({ socket }: CriClient): Promise<void> {
-  const leases = [...ctrFlags(socket), 'leases'];
-  // The list has whole seconds.
-  const startedMs = Math.floor((await stat(socket)).mtimeMs / 1_000) * 1_000;
-  for (const line of (await runTool('ctr', [...leases, 'list'])).output.split('\n')) {
-    const [, id = '', createdAt = ''] = /^(\d+-\S{4}) +(\S+) +containerd\.io\/gc\.expire=[^,]+$/.exec(line) ?? [];
-    if (Date.parse(createdAt) < startedMs) await runTool('ctr', [...leases, 'delete', id]);
-  }
 }

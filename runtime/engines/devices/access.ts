@@ -1,14 +1,14 @@
 // Turns device plugins' answers into additions to a container's spec.
 
 import type { DeviceAccess } from '../../../cluster/ports/devices.ts';
+import type { GrantedAccess } from './allocator.ts';
 import { resolveCdi } from './cdi.ts';
-import type { Allocation } from './messages.ts';
 
 const isCdi = ([key]: readonly [string, string]): boolean => key.startsWith('cdi.k8s.io/');
 
 /** With `cdiDirs`, CDI devices are looked up here, because the engine can't. */
 export async function accessOf(
-  allocations: readonly Allocation[],
+  allocations: readonly GrantedAccess[],
   cdiDirs: readonly string[] | null,
 ): Promise<DeviceAccess> {
   const annotations = allocations.flatMap((each) => Object.entries(each.annotations));
@@ -19,7 +19,9 @@ export async function accessOf(
     ]),
   ];
   const parts = [...allocations, ...(cdiDirs === null || names.length === 0 ? [] : await resolveCdi(names, cdiDirs))];
+  const groups = [...new Set(allocations.flatMap((each) => each.groups ?? []))];
   return {
+    ...(groups.length > 0 && { groups }),
     env: firstBy(
       'name',
       parts.flatMap(({ env }) => Object.entries(env).map(([name, value]) => ({ name, value }))),

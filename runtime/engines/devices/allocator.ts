@@ -5,18 +5,21 @@ import { bootId } from '../../host/proc.ts';
 import type { Allocation } from './messages.ts';
 import type { Resource } from './resources.ts';
 
+/** A plugin's answer, or the peer's own for a GPU, which may add groups. */
+export type GrantedAccess = Allocation & { readonly groups?: readonly number[] };
+
 /** The devices of one resource that one container has. */
 export interface Grant {
   readonly pod: string;
   readonly container: string;
   readonly resource: string;
   readonly ids: readonly string[];
-  readonly allocation: Allocation;
+  readonly allocation: GrantedAccess;
   /** A reboot undoes what the plugin has prepared. */
   readonly boot: string;
 }
 
-/** `grants` are those of the live pods for this resource. Calls for one resource must not overlap. */
+/** `grants` are those of the live pods for this resource's devices. Calls for one resource must not overlap. */
 export async function grantDevices(
   name: string,
   { plugin, devices }: Resource,
@@ -26,7 +29,7 @@ export async function grantDevices(
   const { pod, container, successorOf } = request,
     count = request.counts[name] ?? 0,
     boot = process.platform === 'linux' ? bootId() : '';
-  const held = grants.find((grant) => grant.pod === pod && grant.container === container);
+  const held = grants.find((grant) => grant.resource === name && grant.pod === pod && grant.container === container);
   if (held?.boot === boot) {
     await plugin?.beforeStart(held.ids);
     return held;

@@ -25,6 +25,14 @@ export async function resolveCdi(names: readonly string[], dirs: readonly string
   });
 }
 
+/** The names of all devices, sorted. Files that can't be read are skipped. */
+export async function listCdi(dirs: readonly string[]): Promise<string[]> {
+  const names = (await readSpecs(dirs, [])).flatMap((spec) =>
+    listAt(spec, 'devices').map((device) => `${textAt(spec, 'kind')}=${textAt(device, 'name')}`),
+  );
+  return [...new Set(names)].sort();
+}
+
 async function readSpecs(dirs: readonly string[], problems: string[]): Promise<unknown[]> {
   const specs: unknown[] = [];
   for (const dir of dirs) {

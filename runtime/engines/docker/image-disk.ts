@@ -1,5 +1,6 @@
 // Docker's images as files on its disk.
 
+import { existsSync } from 'node:fs';
 import { addAbortSignal, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -8,6 +9,7 @@ import { limits } from '../../../cluster/limits.ts';
 import type { Thresholds } from '../../../cluster/ports/pressure.ts';
 import { flushFileSystems } from '../../host/flush.ts';
 import { floorBytes, NoRoom } from '../../storage/room.ts';
+import { endAbandonedLeases } from '../images/abandoned-leases.ts';
 import type { EngineDisk } from '../images/durable-images.ts';
 import { label } from '../shared/labels.ts';
 import { imageStoreOf, usesContainerdStore } from '../shared/runtime-storage.ts';
@@ -71,6 +73,11 @@ export function dockerImageDisk(
       );
     },
     async release({ id }) {
+      const info = (await docker.info()) as DockerInfo;
+      const { Address: socket = '', Namespaces: namespaces } = info.Containerd ?? {};
+      // Docker has no call for leases, and the socket of an engine in a virtual machine is out of reach.
+      if (usesContainerdStore(info) && existsSync(socket))
+        await endAbandonedLeases(socket, namespaces?.Containers ?? 'moby');
       const users = (await docker.listContainers({ all: true })).filter(({ ImageID }) => ImageID === id);
       const isReleasable = ({ State, Labels }: Dockerode.ContainerInfo): boolean =>
         ['created', 'exited', 'dead'].includes(State) && [Labels[label.owner], Labels[scratchLabel]].includes(owner);

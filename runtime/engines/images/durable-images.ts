@@ -8,7 +8,7 @@ import { rm } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { limits } from '../../../cluster/limits.ts';
-import { fullName, hexOfDigest, parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
+import { fullName, hexOfDigest, isSha256, parseImageName } from '../../../cluster/objects/records/images/image-name.ts';
 import { currentBoot } from '../../host/proc.ts';
 import { NoRoom } from '../../storage/room.ts';
 import { builtinImages } from './archive.ts';
@@ -17,6 +17,7 @@ import { openImageJournal } from './image-journal.ts';
 import type { Arrival, ImageJournal } from './image-journal.ts';
 import type { ImageStates } from './image-states.ts';
 import type { StoredImage } from './own-images.ts';
+import { countLoadedLayers } from './partial-loads.ts';
 import type { EngineImages } from './pod-images.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 import { setAside } from './set-aside.ts';
@@ -45,6 +46,16 @@ export interface DurableParts {
   readonly store: EngineImages;
   readonly pulled: PulledImages;
   readonly disk: EngineDisk;
+}
+
+/** The image of a load. */
+export interface Layers {
+  /** The digest of its configuration. */
+  readonly config: string;
+  /** Lowest first. */
+  readonly digests: readonly string[];
+  /** How many of them the archive leaves out. */
+  readonly reused: number;
 }
 
 /** An image that a repair removes. */
@@ -121,28 +132,62 @@ export class DurableImages {
     return ![...this.#journal.arrivals].some((arrival) => names.includes(arrival.image) && isNew(arrival, id));
   }
 
+  /**
+   * How many of an image's layers a load may leave out. None if it may lead to a repair, which needs all the files.
+   * `config` is the digest of its configuration, which most engines take as its id.
+   */
+  async reusableLayers(config: string, digests: readonly string[]): Promise<number> {
+    await this.#recovered();
+    if (digests.some((digest) => this.#journal.interrupted.has(digest))) return 0;
+    if (this.#states.idsOf('suspect').length > 0) await this.#prune();
+    for (const id of this.#states.suspects()) {
+      const first = await this.#disk.firstLayerOf(id).catch(() => null);
+      if ((first === null || first === digests[0]) && (await this.#isSuspect(id))) return 0;
+    }
+    // The host's owner may have built this very image here, and then the peer keeps no record of it.
+    const owners = this.#pulled.get(config) === undefined ? [{ id: config, layers: digests, usedAtMs: 0 }] : [];
+    return countLoadedLayers(digests, [...owners, ...this.#pulled.all()], (id) => this.#store.find(id));
+  }
+
   /** Runs `fetch`, which puts the image `name` into the engine and returns its id. A repair runs it again. */
-  async bring(name: string, image: string, fetch: Fetch): Promise<string> {
+  async bring(name: string, image: string, fetch: Fetch, layers?: Layers): Promise<string> {
     await this.#recovered();
     const { arrivals, interrupted, save } = this.#journal;
-    const trusted = (await this.#prune()).filter((id) => !this.#states.isSuspect(id));
-    const arrival = { name, image, boot: this.#boot, begunAtMs: Date.now(), before: trusted.map(shortId) };
+    // One of these may be the interrupted pull's own image, which has lost its name.
+    const nameless = interrupted.has(image) ? (await this.#store.list()).filter(hasNoName).map(({ id }) => id) : [];
+    const trusted = (await this.#prune()).filter((id) => !this.#states.isSuspect(id) && !nameless.includes(id));
+    const arrival: Arrival = {
+      name,
+      image,
+      boot: this.#boot,
+      begunAtMs: Date.now(),
+      before: trusted.map(shortId),
+      ...(layers && {
+        config: layers.config,
+        layers: layers.digests.slice(layers.reused),
+        isPartial: layers.reused > 0,
+      }),
+    };
     arrivals.add(arrival);
-    // A pod doesn't wait for this write, which begins before the engine's first.
-    void save();
+    const saved = save();
+    // A pull doesn't wait for this write, which begins before the engine's first. A small load could overtake it.
+    if (layers !== undefined) await saved;
     try {
-      let id = await this.#fetchOrAdopt(arrival, fetch);
-      const wasInterrupted = interrupted.delete(image);
+      let id = await this.#fetchOrAdopt(arrival, fetch).catch(async (error: unknown) => {
+        // Docker 20.10 can't put a new layer on a damaged one.
+        if (layers === undefined || !(await this.#removeDamaged())) throw error;
+        return this.#fetchOrAdopt(arrival, fetch);
+      });
+      const wasInterrupted = [image, ...(layers?.digests ?? [])].filter((key) => interrupted.delete(key)).length > 0;
       if (isNew(arrival, id) && (wasInterrupted || (await this.#suspectsSharing(id)).length > 0))
         this.#states.markSuspect(id);
       if (this.#states.isSuspect(id)) id = await this.#repairInTurn(arrival, id, fetch);
       else if (!isNew(arrival, id)) arrivals.delete(arrival);
-      else if (interrupted.size > 0) this.#states.markUnverified(id);
+      else if (this.#mayHaveLeftovers(arrival)) this.#states.markUnverified(id);
+      if (layers !== undefined) this.#pulled.noteLayers(id, layers.digests);
       return id;
     } catch (error) {
-      const kept = this.#states.idsOf('suspect').length > 0 ? await this.#listed(name) : undefined;
-      // Without its source, a repair that fails halfway would lose the only copy.
-      if (kept !== undefined && this.#states.isSuspect(kept.id)) this.#states.markSuspect(kept.id, [name]);
+      await this.#noteFailure(arrival);
       throw error;
     } finally {
       if (arrivals.has(arrival)) this.#flushSoon(arrival);
@@ -185,6 +230,23 @@ export class DurableImages {
     this.#ended.clear();
   }
 
+  /** Whether a new image may have layers of an interrupted arrival. Between two loads, the digests have ruled that out. */
+  #mayHaveLeftovers({ layers }: Arrival): boolean {
+    return [...this.#journal.interrupted].some((key) => layers === undefined || !isSha256(key));
+  }
+
+  async #noteFailure(arrival: Arrival): Promise<void> {
+    if (arrival.isPartial === true) {
+      // containerd keeps the name of an image whose layers it lacks.
+      const left = await this.#adopt(arrival);
+      if (left !== null) this.#states.markSuspect(left.id);
+      return;
+    }
+    const kept = this.#states.idsOf('suspect').length > 0 ? await this.#listed(arrival.name) : undefined;
+    // Without its source, a repair that fails halfway would lose the only copy.
+    if (kept !== undefined && this.#states.isSuspect(kept.id)) this.#states.markSuspect(kept.id, [arrival.name]);
+  }
+
   #flushSoon(ended?: Arrival): void {
     if (ended !== undefined) this.#ended.add(ended);
     for (const arrival of this.#ended) if (!this.#journal.arrivals.has(arrival)) this.#ended.delete(arrival);
@@ -210,10 +272,12 @@ export class DurableImages {
       const image = await this.#adopt(arrival);
       // If only the peer has restarted, the kernel still has the data.
       if (arrival.boot === this.#boot) {
+        if (image !== null && arrival.isPartial === true && !(await this.#store.isComplete(image.id)))
+          this.#states.markSuspect(image.id);
         this.#flushSoon(arrival);
         continue;
       }
-      if (image === null) interrupted.add(arrival.image);
+      if (image === null) for (const key of arrival.layers ?? [arrival.image]) interrupted.add(key);
       else this.#states.markSuspect(image.id);
       arrivals.delete(arrival);
       void save();
@@ -222,7 +286,9 @@ export class DurableImages {
 
   /** Finds the new image of an arrival that didn't finish, and records it as ours. */
   async #adopt(arrival: Arrival): Promise<StoredImage | null> {
-    const image = await this.#listed(arrival.name);
+    // Docker's classic store may keep an image through a power cut, but lose its name.
+    const { name, config } = arrival;
+    const image = (await this.#listed(name)) ?? (config === undefined ? undefined : await this.#listed(config));
     if (image === undefined || !isNew(arrival, image.id)) return null;
     // The host's owner may have built an image of this name since.
     const isFetched = isLoaded(arrival) || (await this.#isPulled(arrival, image));
@@ -251,6 +317,18 @@ export class DurableImages {
       this.#states.markSuspect(image.id);
       return image.id;
     }
+  }
+
+  /** Removes the suspects that have proved damaged, which no pod may use. False if there is none to remove. */
+  async #removeDamaged(): Promise<boolean> {
+    let hasRemoved = false;
+    for (const id of this.#states.idsOf('suspect')) {
+      const isUnreadable = (await this.#disk.firstLayerOf(id).catch(() => id)) === null;
+      const image = isUnreadable || (await this.#verdictOn(id)) === 'damaged' ? await this.#released(id) : null;
+      if (image !== null && (await this.#remove(image))) hasRemoved = true;
+    }
+    await this.#prune();
+    return hasRemoved;
   }
 
   #repairInTurn(arrival: Arrival, id: string, fetch: Fetch): Promise<string> {
@@ -435,6 +513,7 @@ export class DurableImages {
 }
 
 const shortId = (id: string): string => hexOfDigest(id).slice(0, 12);
+const hasNoName = ({ tags, repoDigests = [] }: StoredImage): boolean => tags.length + repoDigests.length === 0;
 const isNew = ({ before }: Arrival, id: string): boolean => !before.includes(shortId(id));
 /** Whether it comes from files on this node, and not from a registry. */
 const isLoaded = ({ name }: Arrival): boolean => name.startsWith('shoal.dev/') || isBuiltin(name);

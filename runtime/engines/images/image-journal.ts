@@ -16,11 +16,20 @@ export interface Arrival {
   readonly begunAtMs?: number;
   /** The short ids of the images that the engine had before. */
   readonly before: readonly string[];
+  /** For a load: the digest of its configuration, which most engines take as its id. */
+  readonly config?: string;
+  /** For a load: the digests of the layers in its archive. */
+  readonly layers?: readonly string[];
+  /** The archive leaves out the lower layers. */
+  readonly isPartial?: boolean;
 }
 
 export interface ImageJournal {
   readonly arrivals: Set<Arrival>;
-  /** Pods' names for images whose arrival was interrupted. The engine may have kept damaged layers of them. */
+  /**
+   * What interrupted arrivals may have left damaged in the engine: the digests of a load's layers, and the pod's name
+   * for a pulled image, whose layers are unknown.
+   */
   readonly interrupted: Set<string>;
   /** Of the images that have arrived. Until then, an image's id is unknown. */
   readonly states: ImageStates;

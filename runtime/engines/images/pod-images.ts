@@ -12,9 +12,10 @@ import type { Build, StoredImage } from '../../../cluster/objects/records/images
 import type { ImageRequest } from '../../../cluster/ports/containers.ts';
 import { builtinImages, sandboxImage } from './archive.ts';
 import { DurableImages, isBuiltin } from './durable-images.ts';
-import type { DurableParts } from './durable-images.ts';
+import type { DurableParts, Layers } from './durable-images.ts';
 import { pullAndRecord } from './own-images.ts';
 import type { ImageStore } from './own-images.ts';
+import { checkedLoad, createLoadOrder, layerDigestsOf, PartialLoadFailed } from './partial-loads.ts';
 import { registryImages, requireRoom } from './registry-images.ts';
 import { openRegistryPulls } from './registry-pulls.ts';
 import type { Lender } from './store/serve.ts';
@@ -151,18 +152,30 @@ export function podImages(own: DurableParts, dir: string, cluster?: ClusterImage
   const recorded = ({ image, spare }: ImageRequest, pull: ImageStore['pull']): Promise<string> =>
     pullAndRecord({ ...own, store: { ...engine, pull } }, image, [], undefined, spare !== undefined);
 
-  const brought = (request: ImageRequest, name: string, fetch: () => Promise<string>): Promise<string> =>
-    durable.bring(name, request.image, () => recorded(request, fetch));
+  const brought = (
+    request: ImageRequest,
+    name: string,
+    fetch: () => Promise<string>,
+    layers?: Layers,
+  ): Promise<string> => durable.bring(name, request.image, () => recorded(request, fetch), layers);
 
   const loader =
-    (request: ImageRequest, signal: AbortSignal, stored?: StoredImage): Load<{ id: string; name: string }> =>
+    (
+      request: ImageRequest,
+      signal: AbortSignal,
+      stored?: StoredImage,
+      reused: number = 0,
+    ): Load<{ id: string; name: string }> =>
     async (build, archive) => {
       const name = loadedName(build, stored);
-      return {
-        name,
-        id: await brought(request, name, async () => (await idOf(name)) || engine.load(name, archive(name), signal)),
-      };
+      const load = (): Promise<string> => engine.load(name, archive(name), signal);
+      const fetch = async (): Promise<string> =>
+        (await idOf(name)) || (reused > 0 ? checkedLoad(engine, load) : load());
+      const layers = { config: build.config.digest, digests: layerDigestsOf(build), reused };
+      return { name, id: await brought(request, name, fetch, layers) };
     };
+
+  const loadInTurn = createLoadOrder();
 
   async function pullPushed(request: ImageRequest, stored: StoredImage, signal: AbortSignal): Promise<string> {
     const build = buildFor(stored.builds, architecture);
@@ -174,8 +187,19 @@ export function podImages(own: DurableParts, dir: string, cluster?: ClusterImage
     }
     const id = await idOf(loadedName(build, stored));
     if (id !== '') return recorded(request, async () => id);
-    if (request.spare !== undefined) requireRoom(request.spare, bytesOf(build.layers));
-    return (await (await store()).fetch(stored, build, signal, loader(request, signal, stored))).id;
+    const loadAbove = async (reused: number): Promise<string> => {
+      if (request.spare !== undefined) requireRoom(request.spare, bytesOf(build.layers.slice(reused)));
+      return (await (await store()).fetch(stored, build, signal, loader(request, signal, stored, reused), reused)).id;
+    };
+    // Until a node has a copy, the image may name layers that its sender never had, such as a private image's.
+    const countReusable = async (): Promise<number> =>
+      stored.copies.length > 0 ? durable.reusableLayers(build.config.digest, layerDigestsOf(build)) : 0;
+    return loadInTurn(build, countReusable, (reused) =>
+      loadAbove(reused).catch((error: unknown) => {
+        if (error instanceof PartialLoadFailed && !signal.aborted) return loadAbove(0);
+        throw error;
+      }),
+    );
   }
 
   const registry = registryImages({ engine, cluster, pulls, resolve, recorded, brought, loader });

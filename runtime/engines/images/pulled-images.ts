@@ -14,12 +14,16 @@ export interface PulledImage {
   readonly usedAtMs: number;
   /** It was fetched for a failover, and no pod has used it. */
   readonly isSpare?: true;
+  /** The digests of its layers, if this peer has loaded it from an archive. A later load may leave those out. */
+  readonly layers?: readonly string[];
 }
 
 export interface PulledImages {
   all(): PulledImage[];
   get(id: string): PulledImage | undefined;
   add(id: string, name: string, tags: readonly string[], asSpare?: boolean): void;
+  /** Does nothing for an image of the host's owner. */
+  noteLayers(id: string, layers: readonly string[]): void;
   /** A container is created from the image of this name. The time is saved with the next change. */
   used(name: string): void;
   forget(id: string): void;
@@ -60,7 +64,14 @@ export function openPulledImages(dir: string): PulledImages {
         tags: union(known?.tags, tags),
         usedAtMs: Date.now(),
         ...(asSpare && (known === undefined || known.isSpare) && { isSpare: true }),
+        ...(known?.layers && { layers: known.layers }),
       });
+      save();
+    },
+    noteLayers(id, layers) {
+      const image = images.get(id);
+      if (image === undefined) return;
+      images.set(id, { ...image, layers });
       save();
     },
     used(name) {

@@ -15,9 +15,6 @@ export interface StoredRun extends Run {
   /** Its ids in the engine. */
   readonly container: string;
   readonly sandbox: string;
-  /** Of the copy, once there is one. */
-  readonly bytes?: number;
-  readonly lines?: number;
 }
 
 export interface ArchiveOptions {

@@ -138,7 +138,7 @@ export async function openLogKeeper(options: KeeperOptions): Promise<LogKeeper> 
       if (run !== undefined) return yield* archive.read(run, wanted);
       if (id !== '') throw new Error(`run ${id} not found`);
       const recent = own.filter(({ endedAtMs = Infinity }) => endedAtMs >= (wanted.sinceMs ?? 0));
-      yield Buffer.from(JSON.stringify(recent, ['id', 'service', 'pod', 'startedAtMs', 'endedAtMs']));
+      yield Buffer.from(JSON.stringify(recent, ['id', 'service', 'pod', 'startedAtMs', 'endedAtMs', 'lines', 'bytes']));
     }
     void send(stream, content(), { credit, wake() {} })
       .then(() => null, messageOf)

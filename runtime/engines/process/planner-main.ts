@@ -1,5 +1,6 @@
 // The helper process of planner.ts. It exits when its peer hangs up.
 
+import { flushCompileCache } from 'node:module';
 import { planBinds } from './mount-plan.ts';
 import type { PlanReply, PlanRequest } from './planner.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -13,4 +14,5 @@ process.on('message', ({ mounts, scratch }: PlanRequest) => {
     send({ error: messageOf(error) });
   }
 });
+flushCompileCache();
 send('ready');

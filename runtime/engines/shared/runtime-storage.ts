@@ -10,7 +10,7 @@ import type { DiskShare, DiskUnit, RuntimeStorage } from '../../host/pressure.ts
 export interface DockerInfo {
   readonly DockerRootDir?: string;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
-  readonly Containerd?: { readonly Address?: string };
+  readonly Containerd?: { readonly Address?: string; readonly Namespaces?: { readonly Containers?: string } };
 }
 
 interface DockerContainer {

@@ -20,7 +20,7 @@ import { externalClientRules, outsideObjects } from './outside.ts';
 import { markingOutside, outsiderObjects, outsiderSourceRules } from './outsiders.ts';
 import { podObjects } from './pods.ts';
 import type { AddressedPod } from './pods.ts';
-import { serviceObjects } from './services.ts';
+import { serviceObjects, rangeRules } from './services.ts';
 import { shortcutRules } from './shortcuts.ts';
 import type { Shortcuts } from './shortcuts.ts';
 import { chain, set } from './table.ts';
@@ -134,20 +134,28 @@ export function bridgeAddresses({ subnet, pods }: Pick<RulesetInput, 'subnet' | 
 
 function natChains(input: RulesetInput): readonly TableObject[] {
   const { bridge, onLoopback, access = defaultNetworkAccess, listeners = [], balancerIPs } = input;
+  const portRanges = rangeRules(input.routes);
+  const hasRanges = portRanges.own.length > 0;
+  const ofListeners = listeners.map(
+    ({ ip, protocol, port }) => `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`,
+  );
   return [
+    // A program on the host may get any port of a range from the kernel, and keeps it.
+    ...(hasRanges
+      ? [chain('port-ranges', [...ofListeners.map((rule) => `${toThisHost} ${rule}`), ...portRanges.own])]
+      : []),
     chain('dispatch', [
       ...holdRules(input.holds ?? []),
       `${frontend} vmap @services`,
+      ...(hasRanges ? ['jump port-ranges'] : []),
       'ip daddr vmap @all-ports',
       ...(balancerIPs === undefined ? [] : ['ip daddr @balancer-ips return']),
       'ip daddr @gateways meta l4proto { tcp, udp } th dport 53 return',
-      ...listeners.map(
-        ({ ip, protocol, port }) =>
-          `${ip === '' ? '' : `ip daddr ${ip} `}${protocol.toLowerCase()} dport ${port} return`,
-      ),
+      ...ofListeners,
       ...(onLoopback ? [] : [`${toThisHost} meta l4proto . th dport vmap @node-ports`]),
       `${toThisHost} jump host-ports`,
       'ip daddr @private-ranges fib daddr type local meta l4proto . th dport vmap @private-ports',
+      ...portRanges.anyPrivate.map((rule) => `ip daddr @private-ranges fib daddr type local ${rule}`),
       ...(input.shortcuts === undefined ? [] : shortcutRules(input.shortcuts)),
     ]),
     chain(

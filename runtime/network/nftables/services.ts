@@ -31,6 +31,30 @@ export function serviceObjects(routes: readonly Route[]): readonly TableObject[]
   return objects.concat(last.maps);
 }
 
+/** The rules for ranges of ports: at a Service's addresses, and at any private address of this host. */
+export function rangeRules(routes: readonly Route[]): RangeRules {
+  const all = routes.filter(({ lastPort, backends }) => lastPort !== undefined && backends.length > 0).map(rulesOf);
+  return { own: all.flatMap(({ ranges }) => ranges.own), anyPrivate: all.flatMap(({ ranges }) => ranges.anyPrivate) };
+}
+
+interface RangeRules {
+  readonly own: readonly string[];
+  readonly anyPrivate: readonly string[];
+}
+
+/** One rule for each verdict, however many ports and addresses there are. */
+function rangeRulesOf(route: Route, doors: readonly { readonly ip: string; readonly verdict: string }[]): RangeRules {
+  const ports = `${route.protocol.toLowerCase()} dport ${route.port}-${route.lastPort}`;
+  const isWidened = (ip: string): boolean =>
+    route.externalAddresses?.some((each) => each.ip === ip && each.withPrivateAddresses) === true;
+  return {
+    own: [...Map.groupBy(doors, ({ verdict }) => verdict)].map(
+      ([verdict, same]) => `ip daddr { ${[...new Set(same.map(({ ip }) => ip))].join(', ')} } ${ports} ${verdict}`,
+    ),
+    anyPrivate: doors.filter(({ ip }) => isWidened(ip)).map(({ verdict }) => `${ports} ${verdict}`),
+  };
+}
+
 function mapsOf(all: readonly Frontends[]): readonly TableObject[] {
   const clusterIPs = new Set(all.map(({ clusterIP }) => clusterIP)),
     unserved: string[] = [];
@@ -72,6 +96,7 @@ interface Entry {
 interface RouteRules {
   readonly objects: readonly TableObject[];
   readonly frontends: Frontends;
+  readonly ranges: RangeRules;
 }
 
 /** What one route adds to the maps. */
@@ -106,7 +131,7 @@ const rulesOf = memoize((route: Route): RouteRules => {
           ? onlyFor('clients', route.clients)
           : `goto ${add(chain(`sources-${id}`, [...allowed, 'drop']))}`;
       const anyPrivate = withPrivateAddresses ? entry(`${protocol} . ${route.port}`, verdict) : null;
-      return { ip, anyPrivate, ...entry(frontend(ip), verdict) };
+      return { ip, verdict, anyPrivate, ...entry(frontend(ip), verdict) };
     });
   const frontends = {
     clusterIP: route.clusterIP,
@@ -119,7 +144,8 @@ const rulesOf = memoize((route: Route): RouteRules => {
         : null,
     external: addresses,
   };
-  return { frontends, objects: frontends.isServed ? [...objects.values()] : [] };
+  const doors = route.lastPort === undefined ? [] : [{ ip: route.clusterIP, verdict: internal }, ...addresses];
+  return { frontends, ranges: rangeRulesOf(route, doors), objects: frontends.isServed ? [...objects.values()] : [] };
 });
 
 /** Rules that pass nodes, pods and these clients on, and drop the rest. */
@@ -158,7 +184,9 @@ function anyPortRules({ backends, local }: Route): readonly string[] {
 function pick(id: string, route: Route, backends: readonly Backend[], add: Add): readonly string[] {
   if (backends.length === 0) return ['drop'];
   const dnat = `meta l4proto ${route.protocol.toLowerCase()} dnat ip to`;
-  const random = randomRules(dnat, backends);
+  // Without a port in the target, the connection keeps its own.
+  const targetOf = ({ ip, port }: Backend): string => (route.lastPort === undefined ? `${ip}:${port}` : ip);
+  const random = randomRules(dnat, backends.map(targetOf));
   const seconds = route.affinitySeconds;
   if (seconds === undefined) return random;
 
@@ -167,7 +195,7 @@ function pick(id: string, route: Route, backends: readonly Backend[], add: Add):
   const sticky = backends.map(({ ip, port }) => {
     const name = `clients-${shortHash(`${id} ${ip}:${port} ${seconds}`)}`;
     add({ kind: 'set', name, declaration, content: null });
-    return { name, send: `update @${name} { ip saddr } ${dnat} ${ip}:${port}` };
+    return { name, send: `update @${name} { ip saddr } ${dnat} ${targetOf({ ip, port })}` };
   });
   return [
     ...sticky.map(({ name, send }) => `ip saddr @${name} ${send}`),
@@ -177,12 +205,10 @@ function pick(id: string, route: Route, backends: readonly Backend[], add: Add):
   ];
 }
 
-function randomRules(dnat: string, backends: readonly Backend[]): readonly string[] {
-  if (backends.length <= podNetworkLimits.endpointRulesMax) {
-    return backends.map(
-      ({ ip, port }, index) => `numgen random mod ${backends.length - index} 0 ${dnat} ${ip}:${port}`,
-    );
-  }
-  const targets = backends.map(({ ip, port }, index) => `${index} : ${ip} . ${port}`).join(', ');
-  return [`${dnat} numgen random mod ${backends.length} map { ${targets} }`];
+/** A target is an address, with or without a port. */
+function randomRules(dnat: string, targets: readonly string[]): readonly string[] {
+  if (targets.length <= podNetworkLimits.endpointRulesMax)
+    return targets.map((target, index) => `numgen random mod ${targets.length - index} 0 ${dnat} ${target}`);
+  const elements = targets.map((target, index) => `${index} : ${target.replace(':', ' . ')}`).join(', ');
+  return [`${dnat} numgen random mod ${targets.length} map { ${elements} }`];
 }

@@ -12,6 +12,7 @@ import type { ExternalAddress, Route } from '../../../cluster/ports/traffic.ts';
 import { networkSettingsName } from '../../../cluster/state/network/network-settings.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
+import { isInRange } from '../../../cluster/objects/values/port-ranges.ts';
 
 export interface ClaimContext {
   readonly plan: NetworkPlan;
@@ -73,6 +74,8 @@ function createJudge(
     if (internal !== null) return `${internal}; choose another address`;
     const port = portName(route.port, route.protocol),
       service = serviceOf(route);
+    const reserved = usedInRange(route, portsInUse?.get(ip));
+    if (reserved !== undefined) return `port ${reserved[0]} is used by ${reserved[1]}; ${takeoverHint}`;
     const isOwn = !isLoopback(ip) && (own.has(ip) || ip === plan.self?.address);
     const isListening = isOwn && (programs.has(`:${port}`) || programs.has(`${ip}:${port}`));
     const user = portsInUse?.get(ip)?.get(port) ?? (isListening ? 'a program on the host' : undefined);
@@ -81,6 +84,16 @@ function createJudge(
     // Services of one namespace may share an address, as while one replaces the other.
     return holder.split('/')[0] === service.split('/')[0] ? null : `port ${port} is used by Service ${holder}`;
   };
+}
+
+/** The first port of the route's range that is in use, and its user. */
+const usedInRange = (route: Route, users: ReadonlyMap<string, string> = new Map()): [string, string] | undefined =>
+  route.lastPort === undefined ? undefined : [...users].find(([name]) => isInRoute(route, name));
+
+/** Whether the port, such as `53/UDP`, is one of the route's range. */
+function isInRoute({ port, lastPort, protocol }: Route, name: string): boolean {
+  const [number, own = ''] = name.split('/');
+  return lastPort !== undefined && isInRange({ port, lastPort, protocol }, { port: Number(number), protocol: own });
 }
 
 /** The listeners that a node port or host port would otherwise hide. The rules leave their connections alone. */
@@ -102,13 +115,14 @@ export function contestedListeners(
       .filter(({ externalAddresses }) => externalAddresses?.some(({ withPrivateAddresses }) => withPrivateAddresses))
       .map(({ port, protocol }) => portName(port, protocol)),
   );
+  const ranges = routes.filter(({ lastPort }) => lastPort !== undefined);
   return protectedListeners(listeners, plan).filter(({ ip, port, protocol }) => {
     const name = portName(port, protocol),
       claimant = claims.get(name);
     if (claimant !== undefined && (ip === '' || ip === plan.self?.address)) {
       warn(`${claimant} can't have port ${name} of this node, because a program on the host uses it; ${takeoverHint}`);
     }
-    return claimant !== undefined || onPrivateAddresses.has(name);
+    return claimant !== undefined || onPrivateAddresses.has(name) || ranges.some((route) => isInRoute(route, name));
   });
 }
 

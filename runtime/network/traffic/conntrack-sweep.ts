@@ -14,7 +14,7 @@ import { hostAddresses } from '../podnetwork/host.ts';
 import { dnsServerPort } from '../podnetwork/names.ts';
 import type { Listener } from '../podnetwork/listeners.ts';
 
-/** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. `*` is any other port. */
+/** From `udp 10.96.0.10:53`, or `udp :30053` for any address of the host, to its endpoints as `ip:port`. `*` is any other port, and a port may be a range such as `10000-13000`. */
 export type Frontends = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface HostFrontends {
@@ -44,7 +44,8 @@ export function frontendsOf(
 }
 
 const routeFrontends = memoize((route: Route): readonly (readonly [string, ReadonlySet<string>])[] => {
-  const { protocol, clusterIP, port, nodePort, backends, local, externalAddresses } = route;
+  const { protocol, clusterIP, lastPort, nodePort, backends, local, externalAddresses } = route;
+  const port = lastPort === undefined ? route.port : `${route.port}-${lastPort}`;
   const addresses = [clusterIP, ...(externalAddresses ?? []).map(({ ip }) => ip)].map((ip) => `${ip}:${port}`);
   if (nodePort > 0) addresses.push(`:${nodePort}`);
   if (externalAddresses?.some(({ withPrivateAddresses }) => withPrivateAddresses)) addresses.push(`:${port}`);
@@ -53,7 +54,9 @@ const routeFrontends = memoize((route: Route): readonly (readonly [string, Reado
   );
   const hosts = new Set([...endpoints].map((endpoint) => endpoint.replace(/\d+$/, '*')));
   return [
-    ...addresses.map((address) => [`${protocol.toLowerCase()} ${address}`, endpoints] as const),
+    ...addresses.map(
+      (address) => [`${protocol.toLowerCase()} ${address}`, lastPort === undefined ? endpoints : hosts] as const,
+    ),
     ...(route.allPorts ? ['tcp', 'udp'].map((each) => [`${each} ${clusterIP}:*`, hosts] as const) : []),
   ];
 });
@@ -77,14 +80,21 @@ const entryPattern = /^(udp|tcp) .*? dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+
 export async function sweepConntrack(frontends: Frontends): Promise<void> {
   if (frontends.size === 0) return;
   const own = new Set([...hostAddresses(), ...floatingAddresses()]);
+  const ranges = [...frontends].flatMap(([key, endpoints]) => {
+    const [, address, first, last] = /^(.*):(\d+)-(\d+)$/.exec(key) ?? [];
+    return address === undefined ? [] : { address, first: Number(first), last: Number(last), endpoints };
+  });
+  const endpointsAt = (address: string, port: number): ReadonlySet<string> | undefined =>
+    frontends.get(`${address}:${port}`) ??
+    ranges.find((range) => range.address === address && port >= range.first && port <= range.last)?.endpoints;
   for (const protocol of new Set([...frontends.keys()].map((key) => key.slice(0, 3)))) {
     const scope = ['-f', 'ipv4', '-p', protocol, ...(protocol === 'tcp' ? ['--state', 'SYN_SENT'] : [])];
     const listing = await run('conntrack', ['-L', ...scope]);
     const stale = new Set<string>();
     for (const [, , ip = '', port, endpoint, endpointPort] of listing.matchAll(entryPattern)) {
       const current =
-        frontends.get(`${protocol} ${ip}:${port}`) ??
-        frontends.get(own.has(ip) ? `${protocol} :${port}` : `${protocol} ${ip}:*`);
+        endpointsAt(`${protocol} ${ip}`, Number(port)) ??
+        (own.has(ip) ? endpointsAt(`${protocol} `, Number(port)) : frontends.get(`${protocol} ${ip}:*`));
       if (isLoopback(ip) || current === undefined) continue;
       if (current.has(`${endpoint}:${endpointPort}`) || current.has(`${endpoint}:*`)) continue;
       stale.add(`--orig-dst ${ip} --orig-port-dst ${port} --reply-src ${endpoint} --reply-port-src ${endpointPort}`);

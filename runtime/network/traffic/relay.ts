@@ -7,6 +7,8 @@ import type { NetworkPlan } from '../../../cluster/ports/pod-network.ts';
 import type { Route } from '../../../cluster/ports/traffic.ts';
 import type { AddressedPod } from '../nftables/pods.ts';
 import type { ProxyRoute } from './proxy.ts';
+import { numbersIn } from '../../../cluster/objects/values/port-ranges.ts';
+import { memoize } from '../../../cluster/memoize.ts';
 
 interface RelayedRoute extends ProxyRoute {
   /** The route's list of clients for the port that is relayed. */
@@ -19,21 +21,24 @@ export function relayedRoutes(
   routes: readonly Route[],
   pods: readonly AddressedPod[],
 ): readonly RelayedRoute[] {
-  const services = routes.flatMap((route): readonly RelayedRoute[] => {
-    // A client on a loopback address is on this node, where the external policy doesn't apply.
-    const backends = route.local?.external === true && !isLoopback(address) ? route.local.backends : route.backends;
-    const external = route.externalAddresses?.find(({ ip }) => ip === address);
-    const relayed: RelayedRoute[] = route.nodePort > 0 ? [{ ...route, backends, admitted: route.nodePortClients }] : [];
-    if (external)
-      relayed.push({
-        ...route,
-        backends,
-        nodePort: route.port,
-        sourceRanges: external.sourceRanges,
-        admitted: route.clients,
-      });
-    return relayed;
-  });
+  const services = routes
+    .flatMap((route) => singlePortsOf(route))
+    .flatMap((route): readonly RelayedRoute[] => {
+      // A client on a loopback address is on this node, where the external policy doesn't apply.
+      const backends = route.local?.external === true && !isLoopback(address) ? route.local.backends : route.backends;
+      const external = route.externalAddresses?.find(({ ip }) => ip === address);
+      const relayed: RelayedRoute[] =
+        route.nodePort > 0 ? [{ ...route, backends, admitted: route.nodePortClients }] : [];
+      if (external)
+        relayed.push({
+          ...route,
+          backends,
+          nodePort: route.port,
+          sourceRanges: external.sourceRanges,
+          admitted: route.clients,
+        });
+      return relayed;
+    });
   const hostPorts = pods.flatMap(({ ip, hostPorts: all }) =>
     all
       .filter(({ hostIP }) => hostIP === '' || isLoopback(hostIP))
@@ -49,6 +54,21 @@ export function relayedRoutes(
   );
   return [...hostPorts, ...services];
 }
+
+/** A socket has only one port, so a range becomes a route for each. */
+const singlePortsOf = memoize((route: Route): readonly Route[] => {
+  const { lastPort, local, ...rest } = route;
+  if (lastPort === undefined) return [route];
+  return numbersIn(route).map((port) => {
+    const onPort = (backends: Route['backends']): Route['backends'] => backends.map((each) => ({ ...each, port }));
+    return {
+      ...rest,
+      port,
+      backends: onPort(route.backends),
+      ...(local && { local: { ...local, backends: onPort(local.backends) } }),
+    };
+  });
+});
 
 /** Applies the route's list of clients and the cluster's `externalSourceRanges`, on top of a Service's own ranges. */
 export function forAllowedClients(

@@ -67,7 +67,7 @@ export function usableRoutes(routes: readonly Route[], around: Surroundings): re
     // A pod on the host's network answers there itself. A redirect would bounce connections between nodes.
     if (!isIpv4(ip) || route.backends.some((backend) => backend.ip === ip && backend.port === route.port)) return false;
     usesNodes = true;
-    return !nodeAddresses.has(ip) || !isReserved(around, route.protocol, route.port, `Service ${route.name}`);
+    return !nodeAddresses.has(ip) || !includesReserved(around, route);
   }
 
   const widened = (route: Route, address: ExternalAddress): ExternalAddress =>
@@ -130,9 +130,10 @@ function summarize(nodes: readonly NetworkNode[], hostIP: string): NodeSummary {
   return summary;
 }
 
-function isWellFormed({ clusterIP, protocol, port, nodePort, affinitySeconds = 1 }: Route): boolean {
+function isWellFormed({ clusterIP, protocol, port, lastPort = port, nodePort, affinitySeconds = 1 }: Route): boolean {
   return (
     isEndpoint({ ip: clusterIP, port }) &&
+    isPort(lastPort) &&
     isProtocol(protocol) &&
     (nodePort === 0 || isPort(nodePort)) &&
     Number.isInteger(affinitySeconds) &&
@@ -163,6 +164,11 @@ export function usablePods(
     return ip === undefined ? [] : [{ ...pod, ip, hostPorts: pod.hostPorts.filter(isUsable) }];
   });
 }
+
+const includesReserved = (around: Surroundings, { name, protocol, port, lastPort = port }: Route): boolean =>
+  around.reservedPorts.some(
+    (each) => each >= port && each <= lastPort && isReserved(around, protocol, each, `Service ${name}`),
+  );
 
 function isReserved({ reservedPorts, warn }: Surroundings, protocol: string, port: number, user: string): boolean {
   if (protocol !== 'TCP' || !reservedPorts.includes(port)) return false;

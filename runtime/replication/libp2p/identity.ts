@@ -5,6 +5,9 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { peerIdFromPrivateKey } from '@libp2p/peer-id';
+import { peerId } from '../../../cluster/ids.ts';
+import type { PeerId } from '../../../cluster/ids.ts';
 import { writeOwnFile } from '../../host/ownership.ts';
 
 export type PrivateKey = Extract<ReturnType<typeof privateKeyFromProtobuf>, { type: 'Ed25519' }>;
@@ -19,6 +22,11 @@ export async function loadIdentity(directory: string, settings?: object): Promis
   if (existsSync(path)) return loadIdentity(directory, settings);
   writeOwnFile(directory, 'identity.key', `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`, { settings });
   return key;
+}
+
+/** The id of the peer whose directory this is; its identity is made if there is none. */
+export async function createNetworkIdentity(dir: string): Promise<PeerId> {
+  return peerId(peerIdFromPrivateKey(await loadIdentity(dir)).toString());
 }
 
 function decode(path: string, text: string): PrivateKey {

@@ -6,7 +6,7 @@ import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { usageHistoryLimits } from '../../../cluster/limits/usage-history.ts';
-import { proxyCountersPort, proxyName } from '../../../cluster/objects/network/ingress.ts';
+import { counterNameOf, proxyCountersPort } from '../../../cluster/objects/network/ingress.ts';
 import type { UsageReading } from '../../../cluster/ports/usage-history.ts';
 import { addSample } from '../../../cluster/protocol/usage-history.ts';
 import type { Sample } from '../../../cluster/protocol/usage-history.ts';
@@ -128,12 +128,13 @@ async function parseCounters(chunks: AsyncIterable<string>): Promise<Counters> {
   return counters;
 }
 
-const counterLine = /^traefik_(service|router)_requests_total\{code="(\d+)".*,service="([^"@]+)@kubernetes"\} (\S+)$/;
+const counterLine =
+  /^traefik_(service|router)_requests_total\{code="(\d+)".*,service="([^"@]+)@kubernetes(?:gateway)?"\} (\S+)$/;
 
 function addLine(counters: Map<string, Totals>, line: string): void {
   const [, place, code, service, value] = counterLine.exec(line) ?? [];
   if (service === undefined) return;
-  const name = proxyName(service);
+  const name = counterNameOf(service);
   const totals = counters.get(name) ?? { ...none };
   counters.set(name, totals);
   if (code === '429') totals[place === 'router' ? 'limitedAtRoute' : 'limitedByBackend'] += Number(value);

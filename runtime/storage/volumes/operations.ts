@@ -1,6 +1,6 @@
 // Carries out one call of the volumes port.
 
-import { stat, writeFile } from 'node:fs/promises';
+import { stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { unreachable } from '../../../cluster/assert.ts';
 import { volumeLimits } from '../../../cluster/limits/volumes.ts';
@@ -49,6 +49,9 @@ export async function perform(storage: NodeStorage, call: VolumeCall): Promise<V
     case 'mount-point':
       await createMountPoint(call);
       return {};
+    case 'touch':
+      await touch(storage, call.pod, call.name);
+      return {};
     case 'release-sub-paths':
       await unmountWithin(storage.podPath(call.pod, 'subpaths'));
       return {};
@@ -85,6 +88,13 @@ async function measure(storage: NodeStorage, pod: string, names: readonly string
     inodes[name] = onDisk.inodes;
   }
   return { bytes, inodes };
+}
+
+async function touch(storage: NodeStorage, pod: string, name: string): Promise<void> {
+  const memory = await storage.findMemory(pod);
+  const now = new Date();
+  for (const path of [findVolume(storage, pod, name), ...(memory === null ? [] : [join(memory, name)])])
+    await ignoring(['ENOENT'], utimes(path, now, now));
 }
 
 /** Creates a mount point inside a volume of files. Containers mount those read-only, so the runtime can't. */

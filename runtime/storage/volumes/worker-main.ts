@@ -1,5 +1,6 @@
 // A volume worker: carries out the calls that its peer sends, until the peer hangs up or dies.
 
+import { flushCompileCache } from 'node:module';
 import { storagePaths } from './node-storage.ts';
 import type { NodeStorage } from './node-storage.ts';
 import { perform } from './operations.ts';
@@ -39,6 +40,7 @@ const storage: NodeStorage = {
   warnOnce: (line) => void ask('warnOnce', line),
 };
 
+flushCompileCache();
 // An ordinary exit would wait for the threads that hang.
 process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.on('message', (message: ToWorker) => {

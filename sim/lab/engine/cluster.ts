@@ -41,6 +41,7 @@ import { wholeMebibytes } from '../../../cluster/objects/values/amounts.ts';
 import { rfc3339 } from '../../../cluster/objects/values/time.ts';
 import type { Node, Pod, Taint } from '../../../cluster/objects/types.ts';
 import { hash32, hashText } from '../../../cluster/random.ts';
+import { gpuAnnotationsOf } from '../../scenario/file/nodes.ts';
 import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import type { Template } from '../model/types.ts';
 import { adjusted, gpuDevicesFilter, perDevice, tightestDevices, wholeGpu } from './gpus.ts';
@@ -445,7 +446,8 @@ const maxPerNodeFilter: Filter = {
 
 const unstored = { uid: '', resourceVersion: '', creationTimestamp: '' };
 
-function nodeObject({ name, labels, taints, capacity }: ScenarioNode, ready: boolean): Node {
+function nodeObject(node: ScenarioNode, ready: boolean): Node {
+  const { name, labels, taints, capacity } = node;
   const allocatable = {
     ...capacity.extended,
     cpu: `${capacity.cpuMilli}m`,
@@ -457,7 +459,7 @@ function nodeObject({ name, labels, taints, capacity }: ScenarioNode, ready: boo
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { ...unstored, name, labels: { ...platform, ...labels } },
+    metadata: { ...unstored, name, labels: { ...platform, ...labels }, annotations: gpuAnnotationsOf(node) },
     spec: { taints: ready ? taints : [...taints, { ...unreachable, effect: 'NoSchedule' }] },
     status: { allocatable, conditions: [{ type: 'Ready', status: ready ? 'True' : 'Unknown' }] },
   };

@@ -71,14 +71,15 @@ export function outagesBehind(pair: Omit<Pair, 'policy' | 'baseline'>): number {
     const restsOnOutages = (charged !== undefined || ofEndState.has(metric)) && both.some(({ evidence }) => evidence);
     if (!varies || !restsOnOutages) return sparedLeader(pair) ? differences.length : Infinity;
   }
-  const combined = (name: MetricName, combine: (own: number, other: number) => number): number[] =>
-    runs.flatMap(({ evidence }, seed) => {
+  function combined(name: MetricName, combine: (own: number, other: number) => number): number[] {
+    const costs: number[] = [];
+    for (const [seed, { evidence }] of runs.entries()) {
       const own = evidence?.costs[name] ?? [];
       const other = baselineRuns[seed]?.evidence?.costs[name] ?? [];
-      return Array.from({ length: Math.max(own.length, other.length) }, (_, at) =>
-        combine(own[at] ?? 0, other[at] ?? 0),
-      );
-    });
+      for (let at = 0; at < Math.max(own.length, other.length); at++) costs.push(combine(own[at] ?? 0, other[at] ?? 0));
+    }
+    return costs;
+  }
   // One more outage that cost the loser dearly is no reason to doubt the result. It does make a lone mean uncertain.
   const sign = baselineRuns.length > 0 ? Math.sign(meanOf(differences)) : 0;
   const telling = (values: readonly number[]): number =>

@@ -35,8 +35,8 @@ export interface Percentiles {
 
 /** Of an even number of values, the mean of the middle two. */
 export function medianOf(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  return meanOf(sorted.slice(Math.ceil(sorted.length / 2) - 1, Math.floor(sorted.length / 2) + 1));
+  const sorted = new Float64Array(values).sort();
+  return meanOf([...sorted.subarray(Math.ceil(sorted.length / 2) - 1, Math.floor(sorted.length / 2) + 1)]);
 }
 
 /** By nearest rank, so each is a value that occurred. */

@@ -27,6 +27,8 @@ export interface Network {
   /** Port 0 takes a free one. Throws a `CallFailure` if the port is in use. */
   listen(listener: Listener, port: number): { readonly port: number; close(): void };
   listens(ip: string): boolean;
+  /** Whether a client elsewhere has a connection to this address. */
+  hasClients(ip: string): boolean;
   /** Likewise, but not on loopback, where databases listen while they are being initialized. */
   serves(ip: string): boolean;
   /** Who has this address, whether or not it listens. */
@@ -178,6 +180,7 @@ export function createNetwork(kernel: KernelWorld, onStandIn: (pod: string) => v
     serveOnNodes: (port, server) => void nodeServers.set(port, server),
     listen: (listener, port) => listeners.bind(listener.end.ip, { ip: listener.ip, port }, listener),
     listens: (ip) => listeners.hasAny(ip),
+    hasClients: (ip) => clients.values().some(({ peer }) => peer?.end.ip === ip),
     serves: (ip) => listeners.hasReachable(ip),
   };
 }

@@ -40,6 +40,10 @@ export function probe(
     if (result !== null) kernel.after(1, () => done(result));
     return result !== null;
   }
+  if (action.type === 'listens' && action.isInUse) {
+    kernel.after(1, () => done(network.hasClients(end.ip) ? success : failure('it has no client')));
+    return true;
+  }
   if (action.type === 'listens') {
     kernel.after(1, () => done(network.listens(end.ip) ? success : failure('it listens on no port')));
     return true;

@@ -38,6 +38,9 @@ const startRemedy =
 
 const unsupported = (why: string): BadInput => new BadInput(`--run-images doesn't work on this computer: ${why}`);
 
+/** The supervisor that last passed its check. A program may load many scenarios, and each asks. */
+let checkedPath: string | undefined;
+
 /** Returns the supervisor's path. Rejects with `BadInput` if Linux programs can't run here. */
 export async function requireSupervisor({
   platform,
@@ -50,8 +53,12 @@ export async function requireSupervisor({
     );
   }
   const path = process.env['SHOAL_SUPERVISOR'] || (await install(supervisorPrograms[architecture]));
+  if (path === checkedPath) return path;
   const { status, stdout, stderr, error } = spawnSync(path, ['--check'], { encoding: 'utf8', timeout: checkMsMax });
-  if (status === 0) return path;
+  if (status === 0) {
+    checkedPath = path;
+    return path;
+  }
   const answer = error?.message ?? (stdout + stderr).trim();
   const remedy = isUnderRosetta() ? emulatorRemedy : remedies[answer.split(':', 1).join()];
   throw unsupported(`${answer}. ${remedy ?? startRemedy}`);

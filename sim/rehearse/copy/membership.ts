@@ -4,6 +4,7 @@ import { byCrowding, domainLabels } from '../../../cluster/log/domains.ts';
 import { votersAmong } from '../../../cluster/log/voters.ts';
 import { isOutageKey } from '../../../cluster/objects/records/applications/outages.ts';
 import { peerId } from '../../../cluster/ids.ts';
+import { gpusOn, hasGpus } from '../../../cluster/objects/records/nodes/gpus.ts';
 import type { Node, Pod } from '../../../cluster/objects/types.ts';
 import type { LogMember } from '../../../cluster/protocol/log.ts';
 import { peerIdAnnotation, taintUnschedulable } from '../../../actors/leader/node/lifecycle.ts';
@@ -23,7 +24,10 @@ export function platformOf(nodes: readonly Node[]): Platform | undefined {
   return nodes.some(isFromCluster) ? 'kubernetes' : undefined;
 }
 
-export function describeNode({ metadata: { name, labels = {} }, spec, status }: Node): ScenarioNode {
+export function describeNode(node: Node): ScenarioNode {
+  const { metadata, spec, status } = node;
+  const { name, labels = {} } = metadata;
+  const gpus = gpusOn(node);
   const oldZone = labels['failure-domain.beta.kubernetes.io/zone'];
   return {
     name,
@@ -34,6 +38,7 @@ export function describeNode({ metadata: { name, labels = {} }, spec, status }: 
       .filter(({ key }) => !isOutageKey(key) && key !== taintUnschedulable)
       .map(({ timeAdded, ...taint }) => taint),
     unschedulable: spec?.unschedulable ?? false,
+    ...(hasGpus(gpus) && { gpus }),
   };
 }
 

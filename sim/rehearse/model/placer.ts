@@ -18,6 +18,7 @@ import { candidateOf } from '../../../cluster/objects/kinds/requests.ts';
 import type { SchedulingPolicy } from '../../../cluster/objects/records/applications/scheduling-policy.ts';
 import { storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node, Pod, Taint } from '../../../cluster/objects/types.ts';
+import { gpuAnnotationsOf } from '../../scenario/file/nodes.ts';
 import type { ScenarioNode } from '../../scenario/file/nodes.ts';
 import type { Snapshot } from '../copy/types.ts';
 import { volumeFilters } from './volume-filters.ts';
@@ -159,7 +160,7 @@ function nodeObject(node: ScenarioNode, state: NodeState, runtime: string | unde
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { ...unstored, name, labels },
+    metadata: { ...unstored, name, labels, annotations: gpuAnnotationsOf(node) },
     spec: { taints, unschedulable },
     status: {
       allocatable,

@@ -1,5 +1,6 @@
 // What a search tries: the changes that users make, and the faults that strike what each application rests on.
 
+import { nvidiaCardsOf } from '../../../cluster/objects/records/nodes/gpus.ts';
 import type { ApplicationResult, ScenarioResult } from '../runner/result.ts';
 import { displayName } from '../runner/result.ts';
 import { targetNodes } from '../file/faults.ts';
@@ -95,7 +96,8 @@ export function unlikeNodes(nodes: readonly ScenarioNode[], calm: ScenarioResult
 
 /** Adds an empty node of each sort to each zone, as the upgrade of a managed cluster does. */
 export function spareNodeSteps(nodes: readonly ScenarioNode[]): WrittenStep[] {
-  const groups = nodes.map(({ labels: { [hostnameLabel]: _, ...labels }, taints, capacity }) => ({
+  const groups = nodes.map(({ labels: { [hostnameLabel]: _, ...labels }, taints, capacity, gpus }) => ({
+    ...(gpus && { gpus: { nvidia: nvidiaCardsOf(gpus).length, dri: gpus.files.length > 0 } }),
     labels,
     taints: [...taints],
     cpu: `${capacity.cpuMilli}m`,

@@ -6,7 +6,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { at } from '../../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt } from '../../../cluster/objects/fields.ts';
 import { imageConfigOf, imageConfigsVariable } from '../../../cluster/objects/records/images/image-config.ts';
 import type { ImageConfig } from '../../../cluster/objects/records/images/image-config.ts';
 import { seedAnnotation } from '../../../cluster/objects/records/projects/start-order.ts';
@@ -48,6 +48,13 @@ export interface ComposeRequest {
   readonly mayReuse: boolean;
 }
 
+interface Invocation {
+  readonly folder: string;
+  /** The compose files that the scenario names, or else the usual ones, which may not exist. */
+  readonly files: readonly string[];
+  readonly flags: readonly string[];
+}
+
 interface Printed {
   readonly stdout: string;
   readonly stderr: string;
@@ -62,10 +69,11 @@ let last: { readonly key: string; readonly printed: Printed } | undefined;
 
 export async function loadComposeProject(field: ComposeField, request: ComposeRequest): Promise<ComposeProject> {
   const { place } = request;
-  const { folder, flags } = invocationOf(field, request);
+  const invocation = invocationOf(field, request);
+  const { folder, flags } = invocation;
   const sources = request.images.filter(({ image, executable }) => image ?? executable);
   const key = JSON.stringify([folder, flags, sources, request.isAsUnderDocker, request.suite]);
-  const printed = request.mayReuse && last?.key === key ? last.printed : await printWithImages(folder, flags, request);
+  const printed = request.mayReuse && last?.key === key ? last.printed : await printWithImages(invocation, request);
   last = { key, printed };
   const all = manifestsOf(printed, folder, place).map(({ object }) => ({
     object,
@@ -97,10 +105,7 @@ export function notesIn(stderr: string): string[] {
   return [...new Set(plain.split('\n').filter(Boolean))];
 }
 
-function invocationOf(
-  field: ComposeField,
-  { baseDir, nodeCount, place }: ComposeRequest,
-): { folder: string; flags: string[] } {
+function invocationOf(field: ComposeField, { baseDir, nodeCount, place }: ComposeRequest): Invocation {
   function find(path: string): string {
     const found = resolve(baseDir, path);
     if (!existsSync(found)) throw new BadInput(`${place}: there is no ${found}`);
@@ -126,7 +131,8 @@ function invocationOf(
     ...profiles.map((profile) => `--profile=${profile}`),
     ...(name === undefined ? [] : [`--project-name=${name}`]),
   ];
-  return { folder, flags };
+  const paths = firstFile === undefined ? defaultFiles.map((each) => resolve(folder, each)) : files.map(find);
+  return { folder, files: paths, flags };
 }
 
 function manifestsOf({ stdout }: Printed, folder: string, place: string): Manifest[] {
@@ -134,17 +140,43 @@ function manifestsOf({ stdout }: Printed, folder: string, place: string): Manife
   return collectManifests(objects, folder, () => place);
 }
 
-/** The first answer names the images. If rules replace some of them, their volumes and health checks need a second. */
-async function printWithImages(folder: string, flags: readonly string[], request: ComposeRequest): Promise<Printed> {
-  const { place } = request;
-  const first = await print(folder, flags, request, []);
+/**
+ * The answer depends on the volumes and health checks of the images that rules replace, but only the answer names all
+ * images. A second question is needed if it names such an image that the files don't spell out.
+ */
+async function printWithImages({ folder, files, flags }: Invocation, request: ComposeRequest): Promise<Printed> {
+  const expected = new Set(files.flatMap(plainImagesIn));
+  const known = await configsByRules(expected, request);
+  const first = await print(folder, flags, request, known);
+  const named = new Set(imagesIn(manifestsOf(first, folder, request.place)));
+  const further = await configsByRules(named.difference(expected), request);
+  return further.length === 0 ? first : print(folder, flags, request, [...known, ...further]);
+}
+
+/** The images of a file's services that depend on no variable and no profile. */
+function plainImagesIn(file: string): string[] {
+  try {
+    // The text of a pipe belongs to Compose.
+    if (!statSync(file).isFile()) return [];
+    return readDocuments(file)
+      .flatMap(({ value }) => Object.values(fieldsOf(at(value, 'services'))))
+      .filter((service) => at(service, 'profiles') === undefined)
+      .map((service) => textAt(service, 'image'))
+      .filter((name) => name !== '' && !name.includes('$'));
+  } catch {
+    // Compose says what is wrong with a file.
+    return [];
+  }
+}
+
+async function configsByRules(names: ReadonlySet<string>, request: ComposeRequest): Promise<[string, ImageConfig][]> {
   const configs: [string, ImageConfig][] = [];
-  for (const name of new Set(imagesIn(manifestsOf(first, folder, place)))) {
+  for (const name of names) {
     // `withImagesIf` reports an image that can't be read.
     const config = await configByRule(name, request).catch(() => undefined);
     if (config !== undefined) configs.push([name, config]);
   }
-  return configs.length === 0 ? first : print(folder, flags, request, configs);
+  return configs;
 }
 
 async function configByRule(name: string, { images, baseDir }: ComposeRequest): Promise<ImageConfig | undefined> {

@@ -5,6 +5,11 @@ import { z } from 'zod';
 import { quantityMilli, quantityValue } from '../../../cluster/objects/quantity.ts';
 import type { KubeObject, Taint } from '../../../cluster/objects/types.ts';
 import type { NodeCapacity } from '../../../actors/core/services.ts';
+import { gpuLimits } from '../../../cluster/limits/gpus.ts';
+import { exclusiveGpuResource, sharedGpuResource } from '../../../cluster/objects/kinds/gpu-requests.ts';
+import { nodeGpusAnnotation } from '../../../cluster/objects/records/nodes/gpus.ts';
+import type { NodeGpus } from '../../../cluster/objects/records/nodes/gpus.ts';
+import { describeGpus, simulatedCardIds } from '../../world/ports/gpus.ts';
 import { scenarioLimits } from '../limits.ts';
 import { labelKey, labelValue, objectName, quantity } from './values.ts';
 import { witnessLabel } from '../../../cluster/objects/records/nodes/witness.ts';
@@ -32,6 +37,10 @@ export const nodeGroup = z.strictObject({
   memory: quantity.prefault('8Gi'),
   pods: z.int().min(1).default(110),
   resources: z.record(extendedResource, quantity).default({}).describe('Further resources, such as nvidia.com/gpu.'),
+  gpus: z
+    .strictObject({ nvidia: z.int().min(0).max(gpuLimits.listedMax).default(0), dri: z.boolean().default(false) })
+    .optional()
+    .describe('GPUs that services can share: a number of NVIDIA cards, and whether there are /dev/dri and /dev/kfd.'),
   zones: z.array(labelValue.min(1)).default([]).describe('The nodes are assigned to these zones in turn.'),
   labels: z.record(labelKey, labelValue).default({}),
   taints: z.array(taint).default([]),
@@ -51,11 +60,18 @@ export interface ScenarioNode {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable?: boolean;
+  readonly gpus?: NodeGpus | undefined;
 }
 
 export function expandNodes(groups: readonly NodeGroup[]): ScenarioNode[] {
   return groups.flatMap((group) => {
-    const capacity = capacityOf({ ...group.resources, cpu: group.cpu, memory: group.memory, pods: `${group.pods}` });
+    const capacity = capacityOf({
+      ...offersOf(group),
+      ...group.resources,
+      cpu: group.cpu,
+      memory: group.memory,
+      pods: `${group.pods}`,
+    });
     return Array.from({ length: group.count ?? 1 }, (_, i) => {
       const name = group.count === undefined ? group.name : `${group.name}-${i + 1}`;
       const zone = group.zones[i % group.zones.length];
@@ -65,10 +81,34 @@ export function expandNodes(groups: readonly NodeGroup[]): ScenarioNode[] {
         ...(zone === undefined ? {} : { [zoneLabel]: zone }),
         ...(group.witness && { [witnessLabel]: 'true' }),
       };
-      return { name, group: group.name, capacity, labels, taints: group.taints };
+      return {
+        name,
+        group: group.name,
+        capacity,
+        labels,
+        taints: group.taints,
+        ...(group.gpus && { gpus: gpusOf(name, group.gpus) }),
+      };
     });
   });
 }
+
+function offersOf({ gpus }: NodeGroup): Record<string, string> {
+  if (gpus === undefined) return {};
+  return {
+    [sharedGpuResource]: `${gpuLimits.shares}`,
+    ...(gpus.nvidia > 0 && { [exclusiveGpuResource]: `${gpus.nvidia}` }),
+  };
+}
+
+function gpusOf(node: string, { nvidia, dri }: NonNullable<NodeGroup['gpus']>): NodeGpus {
+  const files = dri ? ['/dev/dri/card0', '/dev/dri/renderD128', '/dev/kfd'] : [];
+  return { ...describeGpus({ ids: simulatedCardIds(node, nvidia), state: 'ready' }), files };
+}
+
+/** The annotation through which the scheduler knows a node's GPUs. */
+export const gpuAnnotationsOf = ({ gpus }: ScenarioNode): Record<string, string> =>
+  gpus === undefined ? {} : { [nodeGpusAnnotation]: JSON.stringify(gpus) };
 
 export function capacityOf(resources: Readonly<Record<string, string>>): NodeCapacity {
   const { cpu = '0', memory = '0', pods = '110', 'ephemeral-storage': storage = '100Gi', ...extended } = resources;

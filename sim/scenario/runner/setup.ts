@@ -14,7 +14,7 @@ import type { Workload } from './applications.ts';
 import { retrying } from './manifests/apply.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { autoscalersOf } from './symptoms/requirements.ts';
-import { reservedLabels, withWorkers } from '../file/nodes.ts';
+import { gpuAnnotationsOf, reservedLabels, withWorkers } from '../file/nodes.ts';
 import type { ScenarioNode } from '../file/nodes.ts';
 import { nullIfMissing } from '../../../sdk/client.ts';
 import { machinesOf } from './platform.ts';
@@ -53,8 +53,8 @@ export async function configureNodes(cluster: AnyCluster, nodes: readonly Scenar
     if (taints.length > 0 || unschedulable) await patchNode(cluster, name, { taints, unschedulable });
   }
   for (const node of withWorkers(nodes, cluster.spec.platform === 'kubernetes' ? Infinity : 0)) {
-    const metadata = { name: node.name, labels: reservedLabels(node) };
-    if (Object.keys(metadata.labels).length > 0)
+    const metadata = { name: node.name, labels: reservedLabels(node), annotations: gpuAnnotationsOf(node) };
+    if (Object.keys({ ...metadata.labels, ...metadata.annotations }).length > 0)
       await retrying(cluster, () => cluster.client.patch({ apiVersion: 'v1', kind: 'Node', metadata }, { metadata }));
   }
 }

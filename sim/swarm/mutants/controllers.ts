@@ -194,12 +194,12 @@ const kubelet: readonly Mutant[] = [
     what: 'a kubelet that starts again opens its node, in the middle of a maintenance',
     edits: [
       {
-        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored(), conditions(), devices());',
-        replace: 'const op = registrationOp(services, stored(), conditions(), devices(), !registered);',
+        file: 'actors/agents/kubelet/registration.ts', find: 'const op = registrationOp(services, stored(), conditions(), gpus(), devices());',
+        replace: 'const op = registrationOp(services, stored(), conditions(), gpus(), devices(), !registered);',
       },
       {
         file: 'actors/agents/kubelet/registration.ts',
-        find: 'devices: DeviceInventory): Op | null',
+        find: 'devices: DeviceInventory,\n): Op | null',
         replace: 'devices: DeviceInventory, isFirst = false): Op | null',
       },
       {

@@ -19,7 +19,8 @@ const fleetTaint = { key: 'example.com/fleet', effect: 'NoSchedule' };
 const fleetSize = 30,
   podsMax = 8;
 
-export function startPlanner(client: UserClient, options: UserOptions): void {
+/** Its audit counts only its own pods, so it asks for GPUs only if no other user does. */
+export function startPlanner(client: UserClient, options: UserOptions, hasGpusToItself = true): void {
   const { random } = client;
   inProject(client, options, placementNamespace, 'scratch', (project) => {
     const { attempt, path } = project,
@@ -30,7 +31,7 @@ export function startPlanner(client: UserClient, options: UserOptions): void {
       client.later(random.between(300, 1_500), () => {
         if (names.length >= podsMax) return discard(names.splice(random.below(names.length), 1)[0]);
         const name = `planned-${(count += 1)}`;
-        attempt(post(path('pods'), pod(random, name)), () =>
+        attempt(post(path('pods'), pod(random, name, hasGpusToItself)), () =>
           client.later(1_000, () =>
             attempt({ method: 'GET', path: path(`pods/${name}`) }, ({ object }) => {
               if ((object as Pod).spec?.nodeName === undefined) return discard(name);
@@ -77,7 +78,7 @@ function runFleet(client: UserClient, { attempt }: Project, { untilMs, nowMs }: 
   }
 }
 
-function pod(random: Random, name: string): object {
+function pod(random: Random, name: string, mayAskForGpus: boolean): object {
   const group = (): string => pick(random, ['a', 'b']);
   const selection = (): object => ({
     topologyKey: pick(random, [zone, hostname]),
@@ -138,7 +139,7 @@ function pod(random: Random, name: string): object {
     {},
     {},
     {},
-    { resources: { limits: { [deviceResource]: '1' } } },
+    mayAskForGpus ? { resources: { limits: { [deviceResource]: '1' } } } : {},
     { resources: { requests: { 'ephemeral-storage': '6Gi' } } },
     { ports: [{ containerPort: 80, hostPort: 7_000, protocol: pick(random, ['TCP', 'UDP']) }] },
   ]);

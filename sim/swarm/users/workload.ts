@@ -185,7 +185,7 @@ export function startUsers(world: World, isRead = (_namespace: string): boolean 
   user('claimant', (client) => startClaimant(client, nodes, during));
   user('networker', (client) => startNetworker(client, world, during));
   user('resizer', (client) => startResizer(client, nodes, during));
-  user('planner', (client) => startPlanner(client, during));
+  user('planner', (client) => startPlanner(client, during, world.equipment.devices === undefined));
   user('tinkerer', (client) => startTinkerer(client, nodes, during));
   user('monitor', (client) => startMonitor(client, world, during));
   user('extender', (client) => startExtender(client, during));

@@ -1,6 +1,10 @@
-// The devices port of the simulator: every node has a plugin with two devices. Grants outlive the peer.
+// The devices port of the simulator: every node has a plugin with two devices, and every other node two GPUs.
+// Grants outlive the peer.
 
+import type { DriverState } from '../../../cluster/objects/records/nodes/gpus.ts';
 import type { DeviceRequest, DevicesEvent, DevicesPort } from '../../../cluster/ports/devices.ts';
+import { allocateGpus, asksForGpus, describeGpus, hasSimulatedCards, simulatedCardIds } from './gpus.ts';
+import type { SimGpus } from './gpus.ts';
 import type { Host, Process } from './surroundings.ts';
 
 export const pluginResource = 'example.com/dongle';
@@ -9,6 +13,8 @@ export interface SimDevices {
   open(process: Process): DevicesPort;
   /** Only the first `count` of the machine's devices are healthy from now on. */
   setHealthy(machine: Host, count: number): void;
+  /** It has no effect on a machine without GPUs. */
+  setDriver(machine: Host, state: DriverState): void;
 }
 
 interface Grant extends Pick<DeviceRequest, 'pod' | 'container'> {
@@ -18,6 +24,7 @@ interface Grant extends Pick<DeviceRequest, 'pod' | 'container'> {
 interface Plugin {
   healthy: number;
   grants: readonly Grant[];
+  readonly gpus: SimGpus;
   announce(): void;
 }
 
@@ -28,7 +35,9 @@ export function createSimDevices(): SimDevices {
   const plugins = new WeakMap<Host, Plugin>();
 
   function pluginOf(machine: Host): Plugin {
-    const plugin = plugins.get(machine) ?? { healthy: allPaths.length, grants: [], announce() {} };
+    const hasCards = hasSimulatedCards(machine.name);
+    const gpus: SimGpus = { ids: simulatedCardIds(machine.name, hasCards ? 2 : 0), state: 'ready', grants: [] };
+    const plugin = plugins.get(machine) ?? { healthy: allPaths.length, grants: [], gpus, announce() {} };
     plugins.set(machine, plugin);
     return plugin;
   }
@@ -39,18 +48,24 @@ export function createSimDevices(): SimDevices {
       plugin.announce = () =>
         later(0, () => {
           const inventory = { [pluginResource]: { total: allPaths.length, healthy: plugin.healthy } };
-          deliver({ type: 'host', port: 'devices', event: { type: 'inventory', inventory } });
+          const gpus = describeGpus(plugin.gpus);
+          deliver({ type: 'host', port: 'devices', event: { type: 'inventory', inventory, gpus } });
         });
       plugin.announce();
       return {
         allocate(op, request) {
-          const event = allocate(plugin, request);
+          const event = asksForGpus(request) ? allocateGpus(plugin.gpus, request) : allocate(plugin, request);
           later(latencyMs, () => deliver({ type: 'host', port: 'devices', op, event }));
         },
       };
     },
     setHealthy(machine, count) {
       Object.assign(pluginOf(machine), { healthy: count }).announce();
+    },
+    setDriver(machine, state) {
+      const plugin = pluginOf(machine);
+      plugin.gpus.state = state;
+      plugin.announce();
     },
   };
 }

@@ -22,6 +22,8 @@ export interface SimPodNetwork {
    * restart of the Shoal peer.
    */
   connect(ip: string, onEnded?: () => void): SimConnection;
+  /** Whether this node has an open connection to the address. */
+  isConnectedTo(ip: string): boolean;
   powerOff(): void;
 }
 
@@ -94,6 +96,7 @@ export function createSimPodNetwork(hasHost = false): SimPodNetwork {
       if (connection.state === 'open') open.set(connection, onEnded);
       return connection;
     },
+    isConnectedTo: (ip) => open.keys().some((connection) => connection.ip === ip),
     powerOff() {
       plan = null;
       refused = [];

@@ -154,6 +154,7 @@ export function createSimStorage({ schedule, random, faults, observe, writesEtcF
       case 'measure-deleted':
         return lookAtDeleted(call);
       case 'mount-point':
+      case 'touch':
       case 'release-sub-paths':
         return { ok: true };
       case 'tear-down':

@@ -125,7 +125,9 @@ function copyOn(stage: Stage, host: Host, project: string, command?: readonly st
   }
 
   const down = [...everything, 'down', '-v', '-t', '1', '--remove-orphans'];
-  return { take, remove: () => Promise.all([compose.run(down), command && shoal.run([...down, ...confirm])]) };
+  // A command with planted faults is not bundled, and starts slowly.
+  const usual = projectFolder(host, stage.kubeconfig, `${project}/${project}`, stage.shoal).shoal;
+  return { take, remove: () => Promise.all([compose.run(down), command && usual.run([...down, ...confirm])]) };
 }
 
 /** Returns the differences that the guide doesn't allow, each at the first step that shows it. */

@@ -1,7 +1,7 @@
 // What a user can observe in a project's containers. It is read through the engine, which both tools use, so neither
 // tool reports on itself.
 
-import { buffer, text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
 import type Dockerode from 'dockerode';
 import { objectName } from '../../../runtime/admin/deploy/translate/context.ts';
 import { label } from '../../../runtime/engines/shared/labels.ts';
@@ -69,16 +69,16 @@ export async function observe(
     },
     patienceMs,
   );
-  async function shell(container: Dockerode.Container, User: string, script: string, ...args: string[]) {
-    const exec = await container.exec({ Cmd: ['sh', '-c', script, 'probe', ...args], User, AttachStdout: true });
-    return text(framesOf(await exec.start({})));
-  }
-  await Promise.all(containers.map(({ container, service }) => shell(container, '0', write, `${step}-${service}`)));
+  const probes = await Promise.all(
+    containers.map(async ({ container, service }) => ({
+      service,
+      ...(await startProbe(container, `${step}-${service}`, names)),
+    })),
+  );
   const seen: Observations = {};
   await Promise.all(
-    containers.map(async ({ container, service }) => {
-      const start = `${container.id} ${(await container.inspect()).State.StartedAt}`;
-      const output = (await shell(container, '0', readFiles)) + (await shell(container, '', readProcess, ...names));
+    probes.map(async ({ service, start, read }) => {
+      const output = await read();
       for (const line of `${output}restarted ${!starts.has(start)}`.split('\0')) {
         const [aspect, value] = line.split(/[ =](.*)/s);
         (seen[`${service} ${aspect}`] ??= []).push(value);
@@ -90,8 +90,42 @@ export async function observe(
   return seen;
 }
 
+/**
+ * Resolves when the container has written its files. `read` then gives the observations. Docker takes 0.1 s of CPU time to
+ * start a shell, so the one that has written waits, and does all that root may do.
+ */
+async function startProbe(container: Dockerode.Container, mark: string, names: readonly string[]) {
+  const { Config, State } = await container.inspect();
+  const isRoot = /^(0|root)?(:(0|root)?)?$/.test(Config.User);
+  async function shell(User: string, script: string, ...args: string[]) {
+    const Cmd = ['sh', '-c', script, 'probe', ...args];
+    const exec = await container.exec({ Cmd, User, AttachStdin: true, AttachStdout: true });
+    const stream = await exec.start({ hijack: true, stdin: true });
+    const chunks: Buffer[] = [];
+    const firstOutput = Promise.withResolvers<void>();
+    stream.on('data', (chunk) => {
+      chunks.push(chunk);
+      firstOutput.resolve();
+    });
+    const output = finished(stream, { writable: false }).then(() => {
+      stream.destroy();
+      return `${Buffer.concat([...framesOf(Buffer.concat(chunks))])}`;
+    });
+    await Promise.race([firstOutput.promise, output]);
+    return { stream, output };
+  }
+  const script = [write, 'shift; echo; read -r _', readFiles, isRoot ? readProcess : ''].join('\n');
+  const first = await shell(isRoot ? '' : '0', script, mark, ...names);
+  async function read(): Promise<string> {
+    first.stream.write('\n');
+    const output = (await first.output).slice('\n'.length);
+    return isRoot ? output : output + (await (await shell('', readProcess, ...names)).output);
+  }
+  return { start: `${container.id} ${State.StartedAt}`, read };
+}
+
 /** Docker puts 8 bytes before each piece of output, of which the last 4 are its length. */
-async function* framesOf(stream: NodeJS.ReadableStream): AsyncGenerator<Buffer> {
-  for (let rest = await buffer(stream); rest.length > 0; rest = rest.subarray(8 + rest.readUInt32BE(4)))
+function* framesOf(bytes: Buffer): Generator<Buffer> {
+  for (let rest = bytes; rest.length > 0; rest = rest.subarray(8 + rest.readUInt32BE(4)))
     yield rest.subarray(8, 8 + rest.readUInt32BE(4));
 }

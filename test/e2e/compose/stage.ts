@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { removePodVolumes } from '../../../runtime/storage/volumes.ts';
 import { busybox, makeBusybox } from '../../docker.ts';
 import { until } from '../cluster.ts';
+import { readyNodeCount } from '../host-client.ts';
 import { patienceMs, peerOn } from '../host-cluster.ts';
 import { startHosts } from '../hosts.ts';
 import { releases } from './edits.ts';
@@ -66,11 +67,11 @@ export async function startStage(shoal: readonly string[]) {
     );
     for (const host of hosts.all) host.spawn(['docker-registry', 'serve', settings], join(host.dir, 'registry.log'));
     await Promise.all([node.start([...shoal, 'start']), makeImages()]);
-    await until('the node', async () => (await node.kubectl('get', 'nodes')).includes(' Ready '), patienceMs);
+    await until('the node', async () => (await readyNodeCount(node, node.kubeconfig)) === 1, patienceMs);
     writeFileSync(kubeconfig, readFileSync(node.kubeconfig, 'utf8').replace('//127.0.0.1:', `//${node.ip}:`));
   } catch (error) {
     await close();
     throw error;
   }
-  return { node, desk, reference, router: hosts.router, kubeconfig, publish, close };
+  return { node, desk, reference, router: hosts.router, kubeconfig, shoal, publish, close };
 }

@@ -1,9 +1,8 @@
 // The applications that the dashboard's tests look at, and a simulated cluster of 100 nodes.
 
-import { startGateway } from '../../../runtime/dashboard/gateway.ts';
-import { createRehearsals } from '../../../runtime/dashboard/rehearsals.ts';
 import { scalePlan } from '../../../sim/swarm/scale.ts';
 import { createScene, deployment, deploymentsPath, isReady } from '../../scenario/world.ts';
+import { serveSimulated, transportOf } from './simulated.ts';
 
 export const markup = '<img src=x onerror=alert(1)>';
 
@@ -85,17 +84,9 @@ export async function hundredNodes() {
     config: { labels: { 'topology.kubernetes.io/zone': 'abc'[index % 3] } },
   }));
   const scene = createScene(scalePlan({ seed: 1, peers: nodes.length }), { nodes });
-  async function upstream(target) {
-    const [path, query] = target.split('?');
-    const { status, object } = scene.call(2, 'GET', path, undefined, query);
-    return { status, body: JSON.stringify(object) };
-  }
   for (const { number } of scene.world.machines) scene.world.start(number);
   scene.pass(5_000);
   scene.call(2, 'POST', deploymentsPath, deployment('web', 150));
   scene.until('pods run', () => scene.pods().filter(isReady).length === 150, 60_000);
-  return {
-    scene,
-    gateway: await startGateway({ port: 0, upstream, rehearsals: createRehearsals(['-v']), printLink() {} }),
-  };
+  return { scene, gateway: await serveSimulated(transportOf(scene, { peer: 2 })) };
 }

@@ -41,7 +41,7 @@ export function keepPortPublic({ dir }) {
 
 /** The uid of each pod, and the id of its container. Throws unless all are ready. */
 export async function runningPods(peers) {
-  const { items } = JSON.parse(await peers.kubectl('member', 'get', 'pods', '--all-namespaces', '-o', 'json'));
+  const { items } = await peers.api('member').json('GET', '/api/v1/pods');
   const containers = await peers.host.docker.listContainers();
   return items.map(({ metadata: { name, uid }, status }) => {
     const [{ containerID = '', ready = false } = {}] = status.containerStatuses ?? [];

@@ -6,6 +6,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../until.ts';
+import { clientOn } from '../host-client.ts';
 import { patienceMs, shoalCommand } from '../host-cluster.ts';
 import { startHosts } from '../hosts.ts';
 import { removePodsOn } from './remove-pods.ts';
@@ -72,6 +73,7 @@ function peersOn(host, firstCommand) {
       await until(`${name} to start`, isUp, patienceMs);
       if (hasExited(child)) throw new Error(`${name} exited:\n${log(name).slice(offset)}`);
     },
+    api: (name) => clientOn(host, join(dir, name, 'kubeconfig')),
     kubectl: (name, ...args) =>
       host.ok(['kubectl', ...kubeconfigFlag(name), '--cache-dir', join(host.dir, 'kubectl'), ...args]),
     shoal: (name, ...args) => host.ok([...shoal, ...args, ...kubeconfigFlag(name)]),

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { podsToBlame } from '../../../cluster/protocol/dashboard.ts';
 import { spansOf } from '../../../runtime/dashboard/client/data/spans.ts';
 import { database } from '../volumes/replicated.ts';
 import { accepted, calmPlan, createScene, deployment, deploymentsPath, isReady } from '../world.ts';
@@ -362,6 +363,45 @@ test("the timeline shows a worker's outage and a node that half-fails, and a mem
   assert.equal(
     entriesOf('peer-3').map(({ kind }) => kind),
     ['joined', 'suspect', 'dead', 'alive'],
+  );
+});
+
+test('every crashing application has its problem, beyond those that the status names, for those who may see it', () => {
+  const of = createScene(calmPlan(1, 1));
+  const post = (path, object) => accepted(of.call(1, 'POST', path, object), 201);
+  const env = Object.entries({ SIM_EXIT_AFTER_MS: '100', SIM_EXIT_CODE: '1' }).map(([name, value]) => ({
+    name,
+    value,
+  }));
+  of.form();
+  const spec = { containers: [{ name: 'app', image: 'shoal/app:1', env }] };
+  for (let at = 0; at < 11; at++) post('/api/v1/namespaces/default/pods', { metadata: { name: `app-${at}` }, spec });
+  const template = { metadata: { labels: { app: 'web' } }, spec };
+  const selector = { matchLabels: template.metadata.labels };
+  post(deploymentsPath, { metadata: { name: 'web' }, spec: { replicas: 3, selector, template } });
+  of.pass(25_000);
+  const { problems, cluster } = ask('overview', { of }).json;
+  const loops = problems.filter(({ reason }) => reason === 'CrashLoop');
+  assert.equal([loops.length, loops[0].culprit], [12, { pod: 'app-0', container: 'app' }]);
+  assert.is(cluster.problemIds.filter(({ reason }) => reason === 'CrashLoop').length, 11);
+  const loopsAt = (query) =>
+    of
+      .call(1, 'GET', '/shoal/v1/status', undefined, query)
+      .object.problems.filter(({ reason }) => reason === 'CrashLoop');
+  assert.is(loopsAt('').length, 11);
+  assert.is(new Set(loopsAt('problems=all').flatMap(podsToBlame)).size, 14, 'every replica');
+  assert.equal(ask('overview', { of, user: 'stranger' }).json.problems, []);
+  assert.equal(ask('overview?namespace=kube-system', { of }).json.problems, []);
+});
+
+test("a pod that can't start is no single point of failure", () => {
+  for (const [name, image] of Object.entries({ runs: 'shoal/app:1', never: 'missing:1' }))
+    create('/api/v1/namespaces/default/pods', { metadata: { name }, spec: { containers: [{ name, image }] } });
+  scene.pass(5_000);
+  const subjects = ask('overview').json.cluster.survival.exceptions.map(({ subject }) => subject);
+  assert.equal(
+    subjects.filter((each) => each.startsWith('pod/default/')),
+    ['pod/default/runs'],
   );
 });
 

@@ -62,6 +62,30 @@ async function cluster() {
   };
 }
 
+test('a grant has to allow GPUs', async () => {
+  const { ada, owner, grant } = await cluster();
+  const asking = (resource) => ({
+    containers: [{ name: 'app', image: 'app:1', resources: { limits: { [resource]: 1 } } }],
+  });
+  const [sharing, holding] = [asking('shoal.dev/shared-gpu'), asking('nvidia.com/gpu')];
+  await owner.create(deployment('model', sharing));
+  await refused(grant({ namespaces: ['shop'] }), /Deployment model needs a GPU \(--gpus allows that\)/);
+  await grant({ namespaces: ['shop'], gpus: true });
+  await grant();
+  await ada.create(pod(sharing));
+  const withDevice = (name) => {
+    const { metadata, ...rest } = pod(sharing);
+    const annotations = { 'shoal.dev/gpu-needs': JSON.stringify({ app: { cdi: [name] } }) };
+    return { ...rest, metadata: { ...metadata, name: 'cdi', generateName: undefined, annotations } };
+  };
+  await refused(ada.create(withDevice('example.com/disk=sda')), /forbids a CDI device that is no GPU/);
+  await ada.create(withDevice('amd.com/gpu=0'));
+  await grant({ gpus: false });
+  for (const object of [pod(sharing), pod(holding), deployment('web', sharing)])
+    await refused(ada.create(object), /may not use GPUs; an administrator can allow them/);
+  await ada.patch(deployment('model', sharing), { spec: { replicas: 0 } });
+});
+
 test("an editor's pods and workloads stay within the namespace", async () => {
   const { ada, grant, problems } = await cluster();
   await grant({ namespaces: ['shop'] });
@@ -218,6 +242,19 @@ test('a grant is a problem near its end, without an address, and after its key h
     { metadata: { annotations } },
   );
   assert.match(said(0, 3), 'leads only to peer-1', 'as release 0.5.0 recorded it');
+});
+
+test('a kubeconfig that names three nodes at one host leads to all of them', async () => {
+  const { owner } = await cluster();
+  const names = ['peer-1', 'peer-2', 'peer-3'];
+  for (const name of names.slice(1)) {
+    const addresses = [{ type: 'InternalIP', address: `127.0.0.${name.at(-1)}` }];
+    await owner.request('POST', '/api/v1/nodes', { metadata: { name }, status: { addresses } });
+  }
+  const servers = ['', ...names].map((label) => ({ host: '127.0.0.1', label }));
+  await grantAccess(owner, { name: 'ci', role: 'view', servers }, 86_400_000);
+  const { metadata } = await owner.request('GET', '/api/v1/namespaces/shoal-access/serviceaccounts/ci');
+  assert.match(metadata.annotations['shoal.dev/access-addresses'], /^[\d.]+,127.0.0.2,127.0.0.3$/);
 });
 
 test.run();

@@ -67,6 +67,7 @@ const requests = [
   'POST notify/test {}',
   'GET domains',
   'GET memory',
+  'GET gpus',
   ...[
     'GET domains/NAMESPACE',
     'GET pages/NAMESPACE/shop.example',
@@ -95,7 +96,7 @@ const requests = [
     'GET dashboard/pod-actors?namespace=NAMESPACE&name=web',
   ].flatMap(inBothNamespaces),
   ...['images', 'controllers'].map((view) => `GET dashboard/${view}`),
-  ...['node-actors', 'node-lifecycle', 'node-history'].map((view) => `GET dashboard/${view}?name=peer-2`),
+  ...['node-actors', 'node-lifecycle', 'node-history', 'gpus'].map((view) => `GET dashboard/${view}?name=peer-2`),
   'GET backup',
   'GET backup/plan',
   'PATCH backup/drill {}',

@@ -1,11 +1,13 @@
 // Certificates from a simulated ACME authority: with the leader killed at every step, and with what users get wrong.
 
+import { createPrivateKey } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newAuthority } from '../../../cluster/api/certificates/selfsigned.ts';
 import { commonNameOid, nameOf, readSigner, signCertificate } from '../../../cluster/api/certificates/x509.ts';
 import { objectKey } from '../../../cluster/ids.ts';
 import { acmeOrders, tlsAcmeAnnotation } from '../../../cluster/objects/network/acme.ts';
+import { ingressNames } from '../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { worldEpochMs } from '../../../sim/world/ports/clock.ts';
@@ -75,6 +77,7 @@ function orderWithKill({ scene, acme, chain, secret }, name, at, delayMs) {
   const what = `with the leader killed ${delayMs} ms after step ${at}`;
   assert.is(acme.orders.length - ordersBefore, 1, `orders ${what}`);
   assert.is(atob(secret(name).data['tls.key']), acme.orders.at(-1).key, `the Secret's key ${what}`);
+  assert.is(createPrivateKey(acme.orders.at(-1).key).asymmetricKeyDetails.namedCurve, 'secp384r1');
   return count;
 }
 
@@ -92,6 +95,23 @@ test('one order issues a certificate and one renews it, at whichever step the le
     }
     assert.ok(at >= 12, `an order had only ${at} steps`);
   }
+});
+
+test('a host with a password is redirected before it has a certificate, unless the cluster orders none', () => {
+  const { scene, call, ask, chain, routers } = cluster();
+  const annotate = (name, annotations) =>
+    accepted(call('PATCH', `${ingresses}/${name}`, { metadata: { annotations } }), 200);
+  for (const name of ['shop', 'open', 'plain']) ask(name);
+  scene.pass(100);
+  annotate('plain', { [tlsAcmeAnnotation]: null, 'shoal.dev/password-secret': 'login' });
+  scene.pass(100);
+  annotate('shop', { 'shoal.dev/password-secret': 'login' });
+  scene.pass(100);
+  assert.equal([chain(), routers()['acme-redirect']?.rule], ['', 'Host(`shop.example.com`)']);
+  assert.ok(routers()['acme-challenge'].priority > routers()['acme-redirect'].priority);
+  accepted(call('DELETE', `/api/v1/namespaces/shoal-ingress/configmaps/${ingressNames.settings}`), 200);
+  scene.pass(100);
+  assert.equal(routers(), {});
 });
 
 test('the redirect follows the certificate, and a new host gets into it', () => {

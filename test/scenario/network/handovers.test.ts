@@ -37,6 +37,8 @@ test('while a pod is replaced, new connections to its Service are delayed until 
   const update = () => change({ template: { metadata: { annotations: { version: '2' } } } });
   const evict = (path, name) =>
     accepted(call('POST', `${path}/eviction`, { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } }), 201);
+  // A request that is still running keeps the old pod for the whole pause.
+  scene.world.machine(1).podNetwork.connect(pod().status.podIP);
   update();
   const { name } = scene.pods().find(({ metadata }) => metadata.namespace === 'default').metadata;
   const pathOf = (each) => `/api/v1/namespaces/default/pods/${each}`;
@@ -46,6 +48,17 @@ test('while a pod is replaced, new connections to its Service are delayed until 
   assert.equal([during(12_000), during(100)], [['held', 'served'], ['served']]);
   evict(pathOf(pod().metadata.name), pod().metadata.name);
   assert.equal([during(12_000), during(100)], [['held', 'served'], ['served']]);
+});
+
+test('a pod without connections is stopped as soon as every node delays new ones, and not before', () => {
+  const { scene, pod, change } = stage();
+  const { uid } = pod().metadata;
+  const isRunning = () => scene.world.checker.containers.live().some(({ container }) => container.pod.uid === uid);
+  change({ template: { spec: { nodeSelector: { no: 'where' } } } });
+  scene.until('the old pod to stop', () => !isRunning(), 1_000);
+  const routes = scene.world.machines.flatMap(({ traffic }) => traffic.routes());
+  const own = routes.filter(({ name }) => name.startsWith('default/web'));
+  assert.ok(own.length >= 3 && own.every(({ handover }) => handover !== undefined));
 });
 
 test('new connections to a Service are delayed for at most 30 s if no replacement pod starts, and then refused', () => {

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { ingressManifest } from '../../../runtime/admin/ingress/manifest.ts';
 import { calmPlan, createScene } from '../world.ts';
 
-export function ingressCluster(peers = 3) {
-  const scene = createScene(calmPlan(1, peers));
+export function ingressCluster(peers = 3, plan = {}) {
+  const scene = createScene({ ...calmPlan(1, peers), ...plan });
   scene.form();
   const call = (...request) => scene.call(scene.leader().number, ...request);
 

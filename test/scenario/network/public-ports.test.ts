@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert';
 import { accessTo } from '../../../actors/agents/service/clients.ts';
 import { audienceOf } from '../../../cluster/objects/network/public-ports.ts';
 import { formatSubnet } from '../../../cluster/objects/values/ipv4.ts';
-import { get } from '../../../cluster/state/query.ts';
+import { deployFactsOf } from '../../../cluster/state/projects/deploy-facts.ts';
+import { get, list } from '../../../cluster/state/query.ts';
 import { withoutReopening } from '../../../runtime/admin/deploy/changes/port-access.ts';
 import { listPublicPorts } from '../../../runtime/admin/ingress/installation.ts';
 import { backUp, composeFile, restore, withShop } from '../workloads/deployed-shop.ts';
@@ -57,6 +58,20 @@ test('a port of the old default stops deployments, and only their automatic roll
     assert.is(shop.tagsOf('mail'), '1');
     assert.is(audiences(shop), '25 public, 143 private');
     await shop.succeeds('deploy', mailWith(2, ports[0], port(143)));
+  });
+});
+
+test('a range of the old default is named as one, and none of its ports closes unasked', () => {
+  const range = (first, count, ip) => Array.from({ length: count }, (_, at) => port(first + at, ip));
+  // Release 0.11.0 listed each port, as is still done for a short range.
+  return withShop(mailWith(1, ...range(20_000, 30, '0.0.0.0')), async (shop) => {
+    await makeOld(shop);
+    assert.match(shop.problem('PortOpenByDefault'), 'admits everyone at 20000-20029/TCP, only');
+    const refusalOf = (...ports) => shop.fails('deploy --yes --confirm shop', mailWith(1, ...ports));
+    assert.match(await refusalOf(...range(19_990, 50)), 'write "0.0.0.0:20000-20029:20000-20029"');
+    assert.match(await refusalOf(port(20_000, '10.0.0.1'), ...range(20_001, 49)), 'ports: 20001-20029 has been open');
+    await shop.succeeds('deploy', mailWith(1, ...range(20_000, 50, '0.0.0.0')));
+    assert.is(audiences(shop), '20000 public');
   });
 });
 
@@ -164,6 +179,40 @@ test("a service on the host's network is a problem on a public address, until it
     await shop.sleep(2_000);
     assert.is(shop.problem('PublicHostNetwork'), undefined);
   });
+});
+
+test("a service that is new on the host's network is refused if it may run on a public node", () => {
+  const fileOf = (more) => composeFile({ turn: { image: 'shop/app:1', network_mode: 'host', ...more } });
+  const on = (node) => ({ deploy: { placement: { constraints: [`node.hostname == ${node}`] } } });
+  async function play(shop) {
+    const [open, closed] = list(shop.cluster.state(), 'core/nodes').map(({ metadata }) => metadata.name);
+    const annotations = { 'shoal.dev/public-address': '203.0.113.1' };
+    assert.is(deployFactsOf(shop.cluster.state(), 'shop').hasPublicNode, false);
+    await shop.cluster.client.patch(
+      { apiVersion: 'v1', kind: 'Node', metadata: { name: open } },
+      { metadata: { annotations } },
+    );
+    const refusal = /services\.turn\.network_mode: .* at 203\.0\.113\.1.*x-shoal: \{public: true\}/;
+    for (const more of [{}, on(open), { deploy: { mode: 'global' } }, { 'x-shoal': { public: false } }])
+      assert.match(await shop.fails('deploy --yes', fileOf(more)), refusal);
+    assert.is(deployFactsOf(shop.cluster.state(), 'shop').hasPublicNode, true);
+    assert.match(await shop.fails('deploy --dry-run', fileOf()), refusal);
+    await shop.succeeds('deploy db', fileOf());
+    await shop.succeeds('deploy --dry-run', fileOf(on(closed)));
+    const accepted = { 'x-shoal': { public: true } };
+    await shop.succeeds('deploy --dry-run', fileOf({ ...accepted, pre_start: [{ command: ['migrate'] }] }));
+    await shop.succeeds('deploy --dry-run', fileOf({ ...accepted, deploy: { mode: 'global' } }));
+    const job = { image: 'shop/app:1', network_mode: 'host', triggers: { manual: true }, ...accepted };
+    await shop.succeeds('deploy --dry-run', { ...composeFile({}), jobs: { job } });
+
+    await shop.succeeds('deploy', fileOf({ network_mode: undefined }));
+    assert.match(await shop.fails('deploy', fileOf()), refusal);
+    await shop.succeeds('deploy', fileOf(accepted));
+    await shop.succeeds('deploy', fileOf({ image: 'shop/app:2' }));
+    await shop.succeeds('compose down --confirm shop', fileOf());
+    await shop.succeeds('deploy', fileOf());
+  }
+  return withShop(composeFile({}), play, { peers: 3 });
 });
 
 test.run();

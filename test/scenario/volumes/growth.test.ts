@@ -243,7 +243,8 @@ test('a compose volume without a size grows, if need be behind a handover, and i
     await shop.sleep(10_000);
     assert.equal([shop.record().sizeBytes, shop.pods()], [4 * gibibyte, first], 'its work might still fit');
     fill(world, shop.record, () => 1.95 * gibibyte);
-    assert.ok(await within(20_000, isHeld));
+    // A handover without open connections lasts only about a second.
+    assert.ok(await within(20_000, isHeld, 50));
     assert.ok(await within(60_000, () => shop.record().formattedBytes === 4 * gibibyte && !isHeld()));
     const pods = shop.pods();
     await shop.succeeds('deploy', shopWith());

@@ -259,7 +259,7 @@ test('a block that may be rot or a last write is saved before it is replaced, wi
     const advice = `peer-${scene.primary} has no record .* is saved on peer-${other} in .* this warning ends at 20`;
     assert.match(scene.problem('VolumeBlocksUnverified'), new RegExp(advice));
     assert.is(scene.problem('VolumeDataInDoubt'), undefined);
-    scene.until('its end', () => !scene.problem('VolumeBlocksUnverified'), 70_000);
+    scene.until('its end', () => !scene.problem('VolumeBlocksUnverified'), 70_000, 500);
   } finally {
     replicatedLimits.noticeMsMin = noticeMsMin;
   }

@@ -51,7 +51,7 @@ const dataStays = {
     'web served for a while',
   ],
   'the new site fails while it is monitored': [
-    { web: site('errs-late', updating({ monitor: '15s' })) },
+    { web: site('errs-late', updating({ monitor: '25s' })) },
     'the release worked for a while',
   ],
   'the new site redirects to itself': [{ web: site('loops') }, /redirects in a loop[^]*visitors who are signed in/],
@@ -205,7 +205,10 @@ test('an updated service is monitored where a rollback is asked for, also by a r
     const strict = 'deploy --rollback-on-failure';
     assert.match(await shop.succeeds('deploy'), 'monitor: ignored');
     assert.not.match(await shop.succeeds(strict), 'monitoring');
-    assert.match(await shop.succeeds(strict, monitored(2)), /the new release takes requests[^]*old pod[^]*monitoring/);
+    assert.match(
+      await shop.succeeds(strict, monitored(2)),
+      /the new release takes requests[^]*1 of 1 ready[^]*monitoring/,
+    );
     await shop.killedAfter('deployments/web', strict, monitored('crashes-late'));
     assert.match(await shop.fails(strict, monitored('crashes-late')), 'exited with code 1 after it had become ready');
     assert.is(shop.tagsOf('web'), '2');

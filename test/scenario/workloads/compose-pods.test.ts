@@ -166,6 +166,9 @@ test('the preStop sleep is skipped only for a pod of `shoal deploy` that listens
   const scene = createScene(calmPlan(1, 1));
   scene.form();
   const deployed = { 'app.kubernetes.io/managed-by': 'shoal-deploy', 'app.kubernetes.io/name': 'app' };
+  // Behind a headless Service, no drain ends early just because the nodes' rules have dropped the pod.
+  const headless = { metadata: { name: 'app' }, spec: { clusterIP: 'None', selector: deployed } };
+  accepted(scene.call(1, 'POST', '/api/v1/namespaces/default/services', headless), 201);
   const silent = { SIM_SERVES_AFTER_MS: '9000000' };
   for (const [name, labels, env] of [
     ['worker', deployed, silent],

@@ -52,6 +52,21 @@ test('an unready container of `shoal deploy` is probed every second, but only fo
   assert.ok(scene.isReady('late'));
 });
 
+test('a new server of `shoal deploy` is found within a fraction of a second, and its first tries are no failures', () => {
+  const scene = cluster();
+  scene.run('web', { SIM_SERVES_AFTER_MS: 250 }, { readinessProbe });
+  scene.run('other', { SIM_SERVES_AFTER_MS: 250 }, { readinessProbe, labels: {} });
+  const readyAfterMs = {};
+  for (let ms = 0; ms < 5_000; ms += 50) {
+    scene.pass(50);
+    for (const name of ['web', 'other'].filter(scene.isReady)) readyAfterMs[name] ??= ms;
+  }
+  assert.ok(readyAfterMs.web + 500 <= readyAfterMs.other, JSON.stringify(readyAfterMs));
+  const { items } = scene.call(1, 'GET', `${core}/events`).object;
+  const warned = items.filter(({ reason }) => reason === 'Unhealthy').map(({ involvedObject }) => involvedObject.name);
+  assert.equal(warned, ['other']);
+});
+
 test("frequent probing doesn't make a container unready sooner, but makes it ready again within seconds", () => {
   const scene = cluster();
   scene.run('db', { SIM_HANGS_AFTER_MS: 5_000, SIM_HANGS_FOR_MS: 95_000 }, { readinessProbe });

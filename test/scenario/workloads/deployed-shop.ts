@@ -86,17 +86,17 @@ export async function withShop(first, play, options) {
   writeReleases(dir);
   writeFileSync(join(dir, 'key'), 'a key for the backups of a simulated shop\n');
   const terminal = createTerminal(cluster, { seed: 1, dir, look() {}, log() {} });
+  let lastRun;
   async function type(expectedCode, line, file = first, faults = [], answer = undefined) {
-    const { code, said } = await terminal.run(
-      { line, release: { file }, faults, answer },
-      { onLock() {}, onFault() {} },
-    );
+    lastRun = await terminal.run({ line, release: { file }, faults, answer }, { onLock() {}, onFault() {} });
+    const { code, said } = lastRun;
     const output = said.map(({ text }) => text).join('\n');
     assert.is(code, expectedCode, output);
     return output;
   }
   const shop = {
     cluster,
+    lastRun: () => lastRun,
     succeeds: (...args) => type(0, ...args),
     fails: (...args) => type(1, ...args),
     declines: (line, file) => type(1, line, file, [], () => 'n'),

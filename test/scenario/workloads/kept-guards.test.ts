@@ -2,6 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { hasPassword } from '../../../cluster/objects/network/site.ts';
+import { get } from '../../../cluster/state/query.ts';
 import { backUp, composeFile, restore, withShop } from './deployed-shop.ts';
 
 const site = (guards) =>
@@ -38,7 +40,25 @@ test("a command of 0.11.0 can't change a site with an allowlist, and a restore n
     assert.is(await lockStatus(shop, {}), 403);
     assert.ok((await lockStatus(shop, { 'shoal-version': '0.12.0' })) < 300);
 
-    assert.match(await shop.succeeds(restore), /web.example.com would no longer have its allowlist[^]*This will set/);
+    const said = await shop.succeeds(`${restore} --confirm shop`);
+    assert.match(said, /web.example.com would no longer have its allowlist[^]*This will set/);
+  }));
+
+test("a restore takes a site's password away only with --confirm, or the name typed at a terminal", () =>
+  withShop(site({}), async (shop) => {
+    const isGuarded = () => hasPassword(get(shop.cluster.state(), 'networking.k8s.io/ingresses/shop/web'));
+    await shop.succeeds(backUp);
+    await shop.succeeds('deploy', site({ password: 'ada:a-long-password' }));
+    assert.match(await shop.fails(restore), /web.example.com would no longer ask for a password[^]*--confirm shop/);
+    assert.match(await shop.fails(`${restore} --confirm blog`), '--confirm names blog');
+    assert.ok(isGuarded());
+
+    const questions = [];
+    await shop.succeeds(restore.replace(' --yes', ''), undefined, [], (question) => {
+      questions.push(question);
+      return 'shop';
+    });
+    assert.equal([questions.length, isGuarded()], [1, false]);
   }));
 
 test.run();

@@ -124,6 +124,19 @@ test('on a worker node, the next pod starts only once the last has stopped', () 
   scene.replace('a partition', () => cutOff(scene, 5, 60_000), 20_000);
 });
 
+test('without a grace period or a fence, a deleted pod keeps its turn until its node has stopped it', () => {
+  const object = worker();
+  object.spec.template.spec.terminationGracePeriodSeconds = 0;
+  const scene = running(1, { object });
+  scene.replace('a deletion', (pod) => {
+    accepted(scene.call(1, 'DELETE', podPath(pod)), 200);
+    assert.is(scene.call(1, 'GET', podPath(pod)).object.metadata.deletionGracePeriodSeconds, 1);
+  });
+  const next = worker('shoal/clock:2');
+  next.spec.template.spec.terminationGracePeriodSeconds = 0;
+  scene.replace('an update', () => scene.update({ spec: next.spec }));
+});
+
 test('with three voters, it fails over within 20 s, even while an update waits for its image', () => {
   const scene = running(3);
   const before = scene.uids();

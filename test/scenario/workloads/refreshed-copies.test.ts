@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { get } from '../../../cluster/state/query.ts';
-import { backUp, composeFile, withShop } from './deployed-shop.ts';
+import { backUp, composeFile, restore, withShop } from './deployed-shop.ts';
 
 const production = composeFile({});
 const { volumes } = production.services.db;
@@ -21,6 +21,15 @@ test("a refresh says whether the copy's site still answers", () =>
     assert.match(await shop.succeeds(refresh), /web.staging.example.com.* answers/);
     shop.startAs('errs');
     assert.match(await shop.succeeds(refresh), /warning: .*web.staging.example.com.* 500[^]*reset it with --hook/);
+  }));
+
+test('a copy stays cut off through a start and a deployment, and the restore says how to end that', () =>
+  withShop(production, async (shop) => {
+    await shop.succeeds(backUp);
+    assert.match(await shop.succeeds(`${restore} --as copy`), '`kubectl -n copy delete networkpolicy shoal-copy`');
+    await shop.succeeds('compose -p copy start');
+    await shop.succeeds('deploy -p copy --prune', { ...production, name: 'copy' });
+    assert.ok(get(shop.cluster.state(), 'networking.k8s.io/networkpolicies/copy/shoal-copy'));
   }));
 
 test.run();

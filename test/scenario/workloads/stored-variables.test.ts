@@ -93,7 +93,9 @@ withCompose("a stored variable selects no file outside the project's folder", ()
 });
 
 withCompose("a rollback by hand keeps today's stored values, and an automatic one those that last worked", () => {
-  const file = `${shopFile.replace('expose: [80]', 'expose: [80]\n    secrets: [key]').replace('DATABASE:', 'VERSION: ${TAG:-1}\n      MODE: ${MODE}\n      DATABASE:')}secrets: {key: {environment: SIGNING_KEY}}\n`;
+  // A `web` that names `db` may migrate it, and wouldn't roll back by itself.
+  const stateless = shopFile.replace('@db', '@db.example.com');
+  const file = `${stateless.replace('expose: [80]', 'expose: [80]\n    secrets: [key]').replace('DATABASE:', 'VERSION: ${TAG:-1}\n      MODE: ${MODE}\n      DATABASE:')}secrets: {key: {environment: SIGNING_KEY}}\n`;
   return withTeamShop({ file, variables: { ...variables, MODE: 'old', LOGIN: 'ada:first' } }, async (shop) => {
     function running() {
       const { SIGNING_KEY, VERSION, MODE } = shop.environmentOf('web');

@@ -14,7 +14,7 @@ import { traefikImage } from '../../../runtime/admin/ingress/manifest.ts';
 import { hostArchitecture } from '../../../runtime/host/architecture.ts';
 import { until } from '../../e2e/cluster.ts';
 import { startPebble } from '../acme/pebble.ts';
-import { makeTraefik } from '../acme/traefik.ts';
+import { packTraefik } from '../acme/traefik.ts';
 import { startMachines } from '../hosts/machines.ts';
 import type { Engine, Machine } from '../hosts/machines.ts';
 import { hubName, startHub } from '../registry/hub.ts';
@@ -196,7 +196,7 @@ export async function startGuestbook(removed: readonly string[], unsyncedMs: num
     if (given === undefined) await buildRelease(release);
     await Promise.all([
       pebble.point(domain, virtualIP),
-      makeTraefik(laptop.docker).then(() => onLaptop(`docker push ${traefikImage}`)),
+      packTraefik().then((image) => hub.publish(traefikImage, image)),
       onLaptop(`cp -R ${import.meta.dirname} .; guestbook/make-postgres.sh; docker push postgres`),
       laptop.ok(laptop.shell(`dpkg -i ${release}/shoal_*_${hostArchitecture()}.deb`)),
     ]);

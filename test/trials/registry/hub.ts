@@ -4,9 +4,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthority, issueServing } from '../../../runtime/api/http/certificates.ts';
 import { until } from '../../e2e/cluster.ts';
+import type { ProgramImage } from '../acme/traefik.ts';
 import type { Machines } from '../hosts/machines.ts';
+import { publish } from './publish.ts';
 
 export interface Hub {
+  publish(name: string, image: ProgramImage): Promise<void>;
   /** How often the servers have pulled each repository. */
   pulls(): Record<string, number>;
   /** While it is off, its packets are dropped, so clients wait for their timeouts. */
@@ -59,6 +62,7 @@ export async function startHub({ router, servers, laptop }: Machines): Promise<H
     off: 'table ip hub { chain input { type filter hook input priority 0; tcp dport 443 drop; }; }',
   };
   return {
+    publish: (name, image) => publish(socketPath, name, image),
     pulls() {
       const counts: Record<string, number> = {};
       for (const [, name] of readFileSync(logFile, 'utf8').matchAll(/^pull (.*)/gm))

@@ -12,6 +12,8 @@ const programsByName = {
   QEMU: ['qemu-storage-daemon'],
   PostgreSQL: ['postgresql'],
   WireGuard: ['wg'],
+  Traefik: ['traefik', 'strip'],
+  traefik: ['traefik', 'strip'],
   BIND: ['named'],
   Go: ['go'],
   '.ci/run': ['dockerd', 'postgresql', ...sitePrograms],
@@ -29,11 +31,14 @@ const programs = [
   'lego',
   'micromamba',
   'mkfs.btrfs',
+  'nginx',
+  'nvidia-ctk',
   'oauth2-proxy',
   'qemu-aarch64-static',
   'qemu-system-aarch64',
   'tcpdump',
   'valkey-server',
+  'wrk',
 ];
 
 export function openingComment(path) {

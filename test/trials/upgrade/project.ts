@@ -42,8 +42,6 @@ export async function upgradeProject(previous: readonly string[]): Promise<void>
     const node = cluster.peer(1);
     const old = projectFolder(node, node.kubeconfig, 'shop', previous);
     const { shoal, dir, write } = projectFolder(node, node.kubeconfig, 'shop');
-    const counter = `--require=${join(import.meta.dirname, '../../../bench/deploy/rounds.ts')}`;
-    const counted = projectFolder(node, node.kubeconfig, 'shop', shoalCommand.toSpliced(1, 0, counter));
     const containers = async () => (await node.docker.listContainers()).map(({ Id }) => Id).sort();
 
     write({ Dockerfile: `FROM ${busybox}\nENV BUILT=yes\n`, key: 'private' });
@@ -71,8 +69,6 @@ export async function upgradeProject(previous: readonly string[]): Promise<void>
     assert.is((await old.shoal.ok('up')).match(/ is unchanged/g)?.length, 3);
     assert.match((await old.shoal.run(['down', '-v'])).stderr, 'shop is protected');
     console.log('the old command still deploys, and asks for consent');
-
-    console.log(`an unchanged deployment: ${(await counted.shoal.ok('up')).split('\n').at(-1)}`);
 
     await shoal.ok('up', '--force-recreate', '--no-deps', 'worker');
     assert.is(await shoal.ok('exec', '-T', 'worker', 'busybox', 'stat', '-c', '%a %u:%g', '/key'), '400 1000:1000');

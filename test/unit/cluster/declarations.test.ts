@@ -25,6 +25,7 @@ const otherNames = {
   finalizers: ['replicated-data'],
   taintsAndGates: ['internal-error', 'no-pod-subnet', 'was-ready'],
   labelsOfEngines: ['scratch'],
+  extendedResources: ['shared-gpu'],
 };
 
 test('every label and annotation is in cluster/objects/key-table.ts', () => {

@@ -3,11 +3,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { changesRules } from '../../../actors/agents/podnetwork/policy.ts';
+import { filedUnder, selectorPaths } from '../../../cluster/objects/label-groups.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
 import { matchesSelector } from '../../../cluster/objects/selector.ts';
 import { createRandom } from '../../../cluster/random.ts';
+import { objectsVisited } from '../../../cluster/state/work.ts';
 import { Objects } from '../../../cluster/state/objects.ts';
-import { podsMatching } from '../../../cluster/state/pods-by-label.ts';
+import { anyNamespace, podsMatching } from '../../../cluster/state/pods-by-label.ts';
 import { list } from '../../../cluster/state/query.ts';
 
 const selectors = [
@@ -18,6 +20,7 @@ const selectors = [
   { matchLabels: { constructor: 'x' } },
   { matchExpressions: [{ key: 'app', operator: 'In', values: ['a3', 'a0', 'a3'] }] },
   { matchLabels: { tier: 't1' }, matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['a1'] }] },
+  { matchExpressions: [{ key: 'tier', operator: 'Exists' }] },
 ];
 
 test('selectors find the same pods as a scan while thousands come, change and go', () => {
@@ -43,7 +46,58 @@ test('selectors find the same pods as a scan while thousands come, change and go
         found.length === scanned.length && found.every((pod, at) => pod === scanned[at]),
         `${round}: ${JSON.stringify(selector)}`,
       );
+      const everywhere = new Set(podsMatching(state, anyNamespace, selector));
+      const all = list(state, resources.pods).filter(({ metadata }) => matchesSelector(selector, metadata.labels));
+      assert.ok(everywhere.size === all.length && all.every((pod) => everywhere.has(pod)), `${round}: everywhere`);
     }
+  }
+});
+
+test('a search reads only its own pods, however many labels the selectors ask for', () => {
+  const state = { objects: Objects.none };
+  for (let number = 0; number < 200; number++) {
+    const metadata = { namespace: 'ns', name: `p${number}`, labels: { [`own-${number}`]: 'yes' } };
+    state.objects = state.objects.with(`core/pods/ns/p${number}`, { metadata });
+  }
+  const selectorsFor = (key) => [
+    { matchLabels: { [key]: 'yes' } },
+    { matchExpressions: [{ key, operator: 'Exists' }] },
+  ];
+  const search = () =>
+    Array.from({ length: 200 }, (_, number) => selectorsFor(`own-${number}`))
+      .flat()
+      .flatMap((selector) => ['ns', anyNamespace].map((scope) => podsMatching(state, scope, selector).length));
+  search();
+  const before = objectsVisited();
+  assert.equal(search(), Array(800).fill(1));
+  assert.is(objectsVisited() - before, 800);
+});
+
+test('labels find every selector that matches them, and none that demands another label', () => {
+  const random = createRandom(2);
+  const someLabels = () =>
+    Object.fromEntries(['a', 'a.b', 'b', 'c'].filter(() => random.below(2)).map((key) => [key, `${random.below(3)}`]));
+  const operators = ['In', 'NotIn', 'Exists', 'DoesNotExist'];
+  const someExpressions = () =>
+    Object.entries(someLabels()).map(([key, value]) => ({
+      key,
+      operator: operators[random.below(4)],
+      values: [value, '1'],
+    }));
+  const filed = Array.from({ length: 300 }, (_, at) => ({
+    matchLabels: someLabels(),
+    matchExpressions: at % 2 === 0 ? [] : someExpressions(),
+  }));
+  const groupAt = (path) => {
+    const members = filed.filter((selector) => selectorPaths('ns', selector).includes(path));
+    return { size: members.length, values: () => members };
+  };
+  for (let round = 0; round < 20; round++) {
+    const labels = someLabels();
+    const found = filedUnder(groupAt, 'ns', labels);
+    assert.ok(filed.every((selector) => !matchesSelector(selector, labels) || found.includes(selector)));
+    assert.ok(found.every(({ matchLabels }) => matchesSelector({ matchLabels }, labels)));
+    assert.equal(filedUnder(groupAt, 'other', labels), []);
   }
 });
 

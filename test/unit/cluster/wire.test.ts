@@ -169,6 +169,8 @@ const samples: readonly PeerMessage[] = [
   { kind: 'level-reply', id: 7, maxLevel: 2 },
   { kind: 'page-ask', id: '3/7', path: '/metrics' },
   { kind: 'page-reply', id: '3/7', status: 200, text: 'kubelet_running_pods 1' },
+  { kind: 'routes-ask', id: '3/7', ip: '100.100.100.100', revision: 12 },
+  { kind: 'routes-reply', id: '3/7' },
   { kind: 'usage-ask', id: 7, pods: true },
   { kind: 'actors-ask', id: '3/7', selectors: ['scheduler', 'controllers/'] },
   { kind: 'actors-reply', id: '3/7', report: '{"actors":[]}' },

@@ -6,7 +6,8 @@ import * as assert from 'uvu/assert';
 import { isAvailable, needsOf } from '../../trials/runner/needs.ts';
 
 test('only the sentence about its needs counts', () => {
-  assert.equal(needsOf('Kills restic. Needs root, Docker and Traefik. Uses no QEMU.'), ['root', 'dockerd', 'traefik']);
+  const needs = needsOf('Kills restic. Needs root, Docker and Traefik. Uses no QEMU.');
+  assert.equal(needs, ['root', 'dockerd', 'traefik', 'strip']);
   assert.equal(needsOf('Needs no root.'), []);
   assert.ok(needsOf('It needs root, and what `.ci/run --install` installs.').includes('pgbouncer'));
 });

@@ -1,12 +1,14 @@
 // Keeps a certificate from an ACME authority in each TLS Secret that an Ingress asks for. Each certificate has a key of
 // its own, and one more key is for what they share.
 
+import { sameContent } from '../../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { acmeOrders, asksForCertificates } from '../../../../cluster/objects/network/acme.ts';
 import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
 import { dueAtMs, whenLeft } from '../../../../cluster/objects/network/acme-secret.ts';
+import { httpRoutes } from '../../../../cluster/objects/network/gateway.ts';
 import { ingresses, ingressNames } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
@@ -34,6 +36,7 @@ import {
   zoneRecordKey,
   zoneSettingsKey,
 } from '../../../../cluster/state/ingress/zone.ts';
+import { changesGateways } from '../../../../cluster/state/ingress/gateway-routes.ts';
 import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
@@ -47,7 +50,7 @@ import { certificateAnnotation, legoAccountKey, legoRunOf } from './lego.ts';
 import { decide } from './order.ts';
 import type { Situation } from './order.ts';
 import { event, note, stepFor } from './records.ts';
-import { routesKey, upkeep } from './upkeep.ts';
+import { asksForCredentials, routesKey, upkeep } from './upkeep.ts';
 import { isOrWasPreview } from '../../../../cluster/state/projects/previews.ts';
 
 const sharedKey = 'acme/cluster';
@@ -66,7 +69,9 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
       ? []
       : [sharedKey, ...[...wantedIn(state).keys()].map(recordKey)];
 
-  function keysOf(state: State, { type, key, object, previous }: Change): readonly string[] {
+  function keysOf(state: State, change: Change): readonly string[] {
+    const { type, key, object, previous } = change;
+    if (changesGateways(state, change)) return [...changedKeys(state), ...allKeys(state)];
     const { resource, namespace, name } = splitKey(key);
     if (key === zoneSettingsKey || (key === dnsProgramKey && type !== 'MODIFIED'))
       return [...changedKeys(state), ...allKeys(state)];
@@ -75,7 +80,11 @@ export function createAcmeController(services: PeerServices): ControllerDefiniti
     if (certificate) return [recordKey(certificate)];
     switch (resource) {
       case ingresses:
-        return requestOf(object) === (type === 'MODIFIED' ? requestOf(previous) : null) ? [] : changedKeys(state);
+        if (requestOf(object) !== (type === 'MODIFIED' ? requestOf(previous) : null)) return changedKeys(state);
+        // A password or a sign-in decides whether its host is redirected.
+        return asksForCredentials(object) || asksForCredentials(previous) ? [sharedKey] : [];
+      case httpRoutes:
+        return type === 'MODIFIED' && isSameRoute(object, previous) ? [] : changedKeys(state);
       case resources.namespaces:
         return object.metadata.deletionTimestamp === undefined ? [] : changedKeys(state);
       case resources.secrets:
@@ -138,6 +147,11 @@ const requestOf = (ingress: KubeObject | null): string | null =>
   ingress !== null && asksForCertificates(ingress)
     ? `${ingress.metadata.generation} ${ingress.metadata.deletionTimestamp}`
     : null;
+
+const isSameRoute = ({ metadata }: KubeObject, previous: KubeObject | null): boolean =>
+  metadata.generation === previous?.metadata.generation &&
+  metadata.deletionTimestamp === previous?.metadata.deletionTimestamp &&
+  sameContent(metadata.annotations, previous?.metadata.annotations);
 
 /** What a DNS challenge waits for. A change ends the pause. */
 function dnsProgress(state: State, { zone, order, wanted }: Situation): string {

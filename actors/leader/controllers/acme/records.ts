@@ -1,6 +1,6 @@
 // Turns decisions about a certificate into writes. Each is one command, so a new leader sees all of it or none.
 
-import { newKeyPair } from '../../../../cluster/api/certificates/key-pair.ts';
+import { newSiteKey } from '../../../../cluster/api/certificates/key-pair.ts';
 import { encodeBase64 } from '../../../../cluster/api/resources/shared/base64.ts';
 import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/network/acme.ts';
 import type { AcmeOrder, CertificateRecord } from '../../../../cluster/objects/network/acme.ts';
@@ -78,7 +78,7 @@ function open(
       phase: 'open',
       directory: settings.directory,
       names,
-      key: newKeyPair(context.newUid).pem,
+      key: newSiteKey(context.newUid),
       foreignAddresses,
       ...(situation.zone && { lego: 'due' as const }),
     } as const,

@@ -1,12 +1,13 @@
 // Traefik's routes for hosts that ask for a certificate, in the format of its file provider. Challenges go to the
-// API of any member, and other plain requests are redirected once the host has a certificate.
+// API of any member, and other plain requests are redirected once the host has a certificate, or at once if its
+// visitors must sign in.
 
 import { challengePath } from '../../../../cluster/objects/network/acme.ts';
 
 export interface RoutedHosts {
   readonly asking: readonly string[];
-  readonly certified: readonly string[];
-  /** Hosts below a certified wildcard that have routes of their own and no certificate. They are not redirected. */
+  readonly redirected: readonly string[];
+  /** Hosts below a redirected wildcard that have routes of their own and no certificate. They are not redirected. */
   readonly plain: readonly string[];
 }
 
@@ -17,7 +18,7 @@ const matcher = (host: string): string =>
   host.startsWith('*') ? `HostRegexp(\`^[^.]+${host.slice(1).replaceAll('.', '[.]')}$\`)` : `Host(\`${host}\`)`;
 
 /** The API has validated the hosts as DNS names, so they can't break out of a rule. */
-export function traefikRoutes({ asking, certified, plain }: RoutedHosts): string {
+export function traefikRoutes({ asking, redirected, plain }: RoutedHosts): string {
   // Traefik takes an empty section for an error.
   if (asking.length === 0) return '{}';
   const anyOf = (hosts: readonly string[]): string => hosts.map(matcher).join(' || ');
@@ -31,14 +32,14 @@ export function traefikRoutes({ asking, certified, plain }: RoutedHosts): string
   };
   const redirect = {
     entryPoints: ['web'],
-    rule: plain.length === 0 ? anyOf(certified) : `(${anyOf(certified)}) && !(${anyOf(plain)})`,
+    rule: plain.length === 0 ? anyOf(redirected) : `(${anyOf(redirected)}) && !(${anyOf(plain)})`,
     priority,
     middlewares: ['acme-redirect'],
     service: 'noop@internal',
   };
   return JSON.stringify({
     http: {
-      routers: { 'acme-challenge': challenge, ...(certified.length > 0 && { 'acme-redirect': redirect }) },
+      routers: { 'acme-challenge': challenge, ...(redirected.length > 0 && { 'acme-redirect': redirect }) },
       middlewares: {
         'acme-limit': { rateLimit: { average: 20, burst: 200 } },
         'acme-retry': { retry: { attempts: 5 } },

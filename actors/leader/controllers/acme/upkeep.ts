@@ -7,12 +7,14 @@ import { objectKey } from '../../../../cluster/ids.ts';
 import { acmeLimits } from '../../../../cluster/limits/acme.ts';
 import { acmeAccounts, acmeCertificates, acmeOrders } from '../../../../cluster/objects/network/acme.ts';
 import type { AcmeAccount, AcmeOrder } from '../../../../cluster/objects/network/acme.ts';
-import { ingressNames, wildcardOver } from '../../../../cluster/objects/network/ingress.ts';
+import { hostsOf, ingressNames, wildcardOver } from '../../../../cluster/objects/network/ingress.ts';
+import { hasGuard } from '../../../../cluster/objects/network/site.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import type { ConfigMap } from '../../../../cluster/objects/types.ts';
+import type { ConfigMap, KubeObject } from '../../../../cluster/objects/types.ts';
 import { acmeAccountKey, acmeSettingsOf, standingOf } from '../../../../cluster/state/ingress/acme.ts';
 import type { WantedCertificate } from '../../../../cluster/state/ingress/acme.ts';
 import { domainsIn } from '../../../../cluster/state/ingress/domains.ts';
+import { servedIngresses } from '../../../../cluster/state/ingress/ingress.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
@@ -68,15 +70,25 @@ function routeOps(state: State, wanted: readonly WantedCertificate[]): readonly 
   const stored = get<ConfigMap>(state, routesKey);
   if (stored === null) return [];
   const served = wanted.filter(({ refusal }) => refusal === null);
-  const certified = served.flatMap((each) => {
+  // A browser's warning about the certificate is better than a password that crosses the network in the clear.
+  const guarded = new Set(
+    servedIngresses(state)
+      .filter(asksForCredentials)
+      .flatMap((ingress) => hostsOf(ingress)),
+  );
+  const redirected = served.flatMap((each) => {
     const { secret, held } = standingOf(state, each);
-    return secret === null ? [] : each.names.filter((name) => held?.names.includes(name) ?? true);
+    const isCertified = (name: string): boolean => secret !== null && (held?.names.includes(name) ?? true);
+    return each.names.filter((name) => isCertified(name) || guarded.has(name));
   });
-  const hasWildcard = certified.some((name) => name.startsWith('*'));
+  const hasWildcard = redirected.some((name) => name.startsWith('*'));
   const plain = [...(hasWildcard ? domainsIn(state).values() : [])]
-    .flatMap(({ host, secrets }) => (secrets.length === 0 && certified.includes(wildcardOver(host)) ? host : []))
+    .flatMap(({ host, secrets }) => (secrets.length === 0 && redirected.includes(wildcardOver(host)) ? host : []))
     .slice(0, acmeLimits.namesMax);
-  const routes = traefikRoutes({ asking: served.flatMap(({ names }) => names), certified, plain });
+  const routes = traefikRoutes({ asking: served.flatMap(({ names }) => names), redirected, plain });
   if (stored.data?.['routes.yaml'] === routes) return [];
   return [updateOp(resources.configMaps, stored, { ...stored, data: { 'routes.yaml': routes } })];
 }
+
+export const asksForCredentials = (ingress: KubeObject | null): boolean =>
+  ingress !== null && (hasGuard(ingress, 'password') || hasGuard(ingress, 'sign-in'));

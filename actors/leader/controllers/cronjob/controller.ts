@@ -31,6 +31,8 @@ import { noteOf } from '../pod-creation.ts';
 import { warningOf } from '../steps.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import { holdReviewMs, scheduleHold } from '../../../../cluster/state/backups/schedule-hold.ts';
+import { shoalKey } from '../../../../cluster/objects/keys.ts';
+import { isMarked } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 
 export const cronJobController: ControllerDefinition = {
   name: 'cronjob',
@@ -63,7 +65,7 @@ export function reconcileCronJob(state: State, key: string, context: ReconcileCo
   const { dueMs, nextMs } = timesOf(cron, nowWallMs);
   const waits = dueMs === null || (concurrencyPolicy === 'Forbid' && known.active.length > 0);
   const isHeld = !waits && isOfProject(cron) && scheduleHold(state, cron.metadata.namespace ?? '', nowWallMs) !== null;
-  const start: Start = waits || isHeld ? { notes: [] } : startOf(state, cron, dueMs, context), { made, denied } = start;
+  const start: Start = waits || isHeld ? withoutStart(cron, known, dueMs) : startOf(state, cron, dueMs, context), { made, denied } = start;
   const replaced = made === undefined || concurrencyPolicy !== 'Replace' ? [] : known.active;
   const isReplaced = ({ uid }: { readonly uid: string }): boolean => replaced.some((one) => one.uid === uid);
   const active = [
@@ -183,6 +185,14 @@ interface Start {
   /** What is written down of it; nothing where it was denied, so that it is tried again. */
   readonly times?: Pick<Status, 'lastScheduleTime'>;
   readonly notes: readonly Note[];
+}
+
+/** A time that is skipped counts as served, so that no Job makes up for it later. */
+function withoutStart(cron: CronJob, { active }: Known, dueMs: number | null): Start {
+  const skips = dueMs !== null && active.length > 0 && isMarked(cron, shoalKey('skip-overlaps'));
+  if (!skips) return { notes: [] };
+  const note = noteOf(cron, 'JobAlreadyActive', 'Skipped a run, because the one before it is still running');
+  return { times: { lastScheduleTime: rfc3339(dueMs) }, notes: [note] };
 }
 
 /** Its name is that of its minute: one that is there already was made for it. */

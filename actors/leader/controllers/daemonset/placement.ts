@@ -23,8 +23,8 @@ export interface Slot {
 }
 
 export function slotsOf(set: DaemonSet, nodes: readonly Node[], pods: readonly Pod[]): readonly Slot[] {
-  const { spec } = set.spec.template;
-  const daemon = { spec: { ...spec, tolerations: daemonTolerations(spec) } };
+  const { metadata, spec } = set.spec.template;
+  const daemon = { metadata, spec: { ...spec, tolerations: daemonTolerations(spec) } };
   const podsByNode = new Map<string, Pod[]>();
   const age = ({ metadata }: Pod): string[] => [metadata.creationTimestamp, metadata.name];
   for (const pod of pods.toSorted((a, b) => compareRanks(age(a), age(b)))) {

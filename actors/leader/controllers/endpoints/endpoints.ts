@@ -75,7 +75,8 @@ export function gather(state: State, key: string, context: ReconcileContext): Re
     ...rest, ...subsets.length === 0 ? {} : { subsets },
     metadata: { ...metadata, labels, ...Object.keys(marked).length === 0 ? {} : { annotations: marked } },
   };
-  return { steps: [{ ops: [updateOp(resources.endpoints, stored, next)] }] };
+  const canWait = sameContent(stored.metadata.labels ?? {}, labels) && keepsServing(stored.subsets ?? [], subsets);
+  return { steps: [{ ops: [updateOp(resources.endpoints, stored, next)] }], canWait };
 
   function fresh(): Endpoints {
     const annotated = cut ? { annotations: { [overCapacity]: 'truncated' } } : {};
@@ -100,6 +101,15 @@ interface Group {
   readonly ports: readonly Port[];
   readonly ready: EndpointAddress[];
   readonly other: EndpointAddress[];
+}
+
+/** Whether clients of the earlier subsets have addresses to go to, all of which are still ready. */
+function keepsServing(before: readonly Subset[], after: readonly Subset[]): boolean {
+  const serving = before.filter(({ addresses = [] }) => addresses.length > 0);
+  return serving.length > 0 && before.length === after.length && serving.every(({ ports, addresses = [] }) => {
+    const ready = new Set(after.find((subset) => sameContent(subset.ports, ports))?.addresses?.map(({ ip }) => ip));
+    return addresses.every(({ ip }) => ready.has(ip));
+  });
 }
 
 /** One subset for all slices of the same ports. `cut`: there are more addresses than one object may hold. */
@@ -139,8 +149,8 @@ function subsetsOf(slices: readonly EndpointSlice[]): { subsets: readonly Subset
 }
 
 function byAddress(a: EndpointAddress, b: EndpointAddress): number {
-  const [left, right] = [a, b].map(({ ip, targetRef }) => `${ip} ${targetRef?.uid ?? ''}`);
-  return (left ?? '') < (right ?? '') ? -1 : 1;
+  if (a.ip !== b.ip) return a.ip < b.ip ? -1 : 1;
+  return (a.targetRef?.uid ?? '') < (b.targetRef?.uid ?? '') ? -1 : 1;
 }
 
 function portsOf({ ports = [] }: EndpointSlice): readonly Port[] {

@@ -57,7 +57,16 @@ export function reconcileSlices(state: State, key: string, context: ReconcileCon
   const ops = planSlices(service, groupByPorts(state, service, pods), slices, context);
   // A fenced failover is over only once its Service leads to the new pod.
   const isPaced = pods.length > 0 && pods.every((pod) => leaseTermsOf(state, pod) === null);
-  return { steps: ops.length === 0 ? [] : [{ ops }], isPaced };
+  const canWait = isPaced && pods.some(isReady) && ops.every((op) => keepsTraffic(state, op));
+  return { steps: ops.length === 0 ? [] : [{ ops }], isPaced, canWait };
+}
+
+/** Whether the write concerns only endpoints that get no connections, before it and after. */
+function keepsTraffic(state: State, op: Op): boolean {
+  if (op.op !== 'update') return false;
+  const inUse = (slice: EndpointSlice | null): unknown =>
+    [slice?.metadata.labels, slice?.endpoints?.filter(({ conditions }) => conditions?.ready !== false || conditions.serving !== false)];
+  return sameContent(inUse(get<EndpointSlice>(state, op.key)), inUse(op.object as EndpointSlice));
 }
 
 function isSelecting({ spec }: Service): boolean {
@@ -134,10 +143,17 @@ export function targetOf(pod: Pod, target: number | string, protocol: string): n
 
 interface Group { readonly ports: SlicePorts; readonly endpoints: readonly Endpoint[] }
 
+/** `pods` are sorted by name. */
 function groupByPorts(state: State, service: Service, pods: readonly Pod[]): ReadonlyMap<string, Group> {
   const groups = new Map<string, { ports: SlicePorts; endpoints: Endpoint[] }>();
-  for (const pod of [...pods].sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
-    const ports = portsOf(service, pod), text = canonicalText(ports);
+  let ports: SlicePorts = [], text = '[]', previous: Pod | undefined;
+  for (const pod of pods) {
+    // The pods of one workload are neighbours, and the state stores their containers once.
+    if (pod.spec.containers !== previous?.spec.containers || pod.spec.initContainers !== previous.spec.initContainers) {
+      ports = portsOf(service, pod);
+      text = canonicalText(ports);
+    }
+    previous = pod;
     const group = groups.get(text) ?? { ports, endpoints: [] };
     groups.set(text, group);
     group.endpoints.push(endpointOf(state, service, pod));

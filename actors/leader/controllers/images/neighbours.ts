@@ -8,15 +8,15 @@ import { requestOf } from '../../../../cluster/objects/kinds/requests.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { labelOf, matchesSelector } from '../../../../cluster/objects/selector.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
-import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
+import { get, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { holdsPort } from '../../../agents/kubelet/admit.ts';
 import { affinityTermsOf } from '../../../../cluster/objects/kinds/affinity-terms.ts';
 import type { AffinityTerm } from '../../../../cluster/objects/kinds/affinity-terms.ts';
 import { createGrouping } from '../../../../cluster/state/grouping.ts';
-import { podsMatching } from '../../../../cluster/state/pods-by-label.ts';
+import { anyNamespace, podsMatching } from '../../../../cluster/state/pods-by-label.ts';
 import { sum } from '../../../../cluster/sum.ts';
-import { demandedLabels, labelTexts } from '../../../../cluster/objects/label-groups.ts';
+import { filedUnder, selectorPaths } from '../../../../cluster/objects/label-groups.ts';
 
 export interface Neighbours {
   allow(node: Node): boolean;
@@ -61,24 +61,26 @@ const requiredTerms = (pod: Pod): AffinityTerm[] => affinityTermsOf(pod).filter(
 
 const repellingTerms = memoize((pod: Pod) => requiredTerms(pod).filter(({ weight }) => weight < 0));
 
-function podsSelectedBy(state: State, term: AffinityTerm): Pod[] {
-  const selected = term.namespaceSelector === undefined ? [] : list(state, resources.namespaces);
-  const names = selected.flatMap(({ metadata }) =>
-    matchesSelector(term.namespaceSelector, metadata.labels) ? metadata.name : [],
-  );
-  return [...new Set([...term.namespaces, ...names])].flatMap((name) => podsMatching(state, name, term.selector));
-}
+const scopesOf = ({ namespaces, namespaceSelector }: AffinityTerm): readonly string[] =>
+  namespaceSelector === undefined ? [...new Set(namespaces)] : [anyNamespace];
 
-/** Pods with a required anti-affinity, by one label that its selector demands. Without such a label, under `*`. */
+const podsSelectedBy = (state: State, term: AffinityTerm): Pod[] =>
+  scopesOf(term)
+    .flatMap((scope) => podsMatching(state, scope, term.selector))
+    .filter((other) => selects(state, term, other));
+
+/** Pods with a required anti-affinity, by the namespaces that it looks at and the labels that it demands. */
 const repellers = createGrouping<Pod>(resources.pods, (pod) =>
   pod.spec.affinity?.podAntiAffinity === undefined
     ? []
-    : repellingTerms(pod).flatMap(({ selector }) => demandedLabels(selector) ?? '*'),
+    : repellingTerms(pod).flatMap((term) => scopesOf(term).flatMap((scope) => selectorPaths(scope, term.selector))),
 );
 
 function termsRepelling(state: State, pod: Pod): { term: AffinityTerm; others: Pod[] }[] {
-  const groups = ['*', ...labelTexts(pod.metadata.labels)];
-  const others = new Set(groups.flatMap((group) => repellers(state, group).values()));
+  const { namespace = '', labels } = pod.metadata;
+  const others = new Set(
+    [namespace, anyNamespace].flatMap((scope) => filedUnder((path) => repellers(state, path), scope, labels)),
+  );
   const rules = [...others].flatMap((other) => repellingTerms(other).map((term) => ({ term, other })));
   const byTopology = Map.groupBy(
     rules.filter(({ term }) => selects(state, term, pod)),

@@ -15,6 +15,7 @@ import type { Birth } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Secret } from '../../../../cluster/objects/types.ts';
 import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
 import { ingressClassKey, isListOfCopies, servedAmong } from '../../../../cluster/state/ingress/ingress.ts';
+import { changedRoutes, changesGateways, gatewayRoutesIn } from '../../../../cluster/state/ingress/gateway-routes.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Op } from '../../../../cluster/state/types.ts';
@@ -30,7 +31,9 @@ const onlyKey = 'ingress/certificate-copies',
 export const certificateCopiesController: ControllerDefinition = {
   name: 'certificate-copies',
   component: 'ingress-controller',
-  keysOf(_, { key, type, object, previous }) {
+  keysOf(state, change) {
+    const { key, type, object, previous } = change;
+    if (changesGateways(state, change) || changedRoutes(state, change).some(hasTls)) return [onlyKey];
     const { resource } = splitKey(key);
     const matters =
       resource === resources.secrets
@@ -69,11 +72,12 @@ const ingressesWithTls = createSubset(ingresses, (ingress) => hasTls(ingress) &&
 
 /** By the name of the copy. */
 function originals(state: State, each: PerObject): ReadonlyMap<string, Secret> {
-  const found = servedAmong(state, ingressesWithTls(state).values()).flatMap((ingress) =>
-    (each.attempt(ingresses, ingress, () => tlsEntriesOf(ingress)) ?? []).flatMap(
-      ({ secretName }) =>
-        get<Secret>(state, objectKey(resources.secrets, ingress.metadata.namespace ?? '', secretName)) ?? [],
-    ),
+  const found = servedAmong(state, [...ingressesWithTls(state).values(), ...gatewayRoutesIn(state).all]).flatMap(
+    (ingress) =>
+      (each.attempt(ingresses, ingress, () => tlsEntriesOf(ingress)) ?? []).flatMap(
+        ({ secretName }) =>
+          get<Secret>(state, objectKey(resources.secrets, ingress.metadata.namespace ?? '', secretName)) ?? [],
+      ),
   );
   const isLoadable = ({ data: { 'tls.crt': crt = '', 'tls.key': key = '' } = {} }: Secret): boolean =>
     crt !== '' && key !== '' && crt.length + key.length <= domainLimits.copyCharsMax;

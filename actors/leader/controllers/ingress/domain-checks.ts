@@ -12,8 +12,9 @@ import { ingresses, ingressNames, routesOf } from '../../../../cluster/objects/n
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import type { Secret } from '../../../../cluster/objects/types.ts';
 import { domainAt, domainKey, domainsIn, versionOf } from '../../../../cluster/state/ingress/domains.ts';
-import { ingressClassKey, readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
+import { ingressClassKey, ingressesAndRoutes, readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import type { Proxy } from '../../../../cluster/state/ingress/ingress.ts';
+import { changedRoutes, changesGateways, routesReaching } from '../../../../cluster/state/ingress/gateway-routes.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
@@ -23,7 +24,7 @@ import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../
 import { createAddressLookups, findingsIn } from './address-lookups.ts';
 import { createPageChecks } from './page-checks.ts';
 import { judgeVisit, planVisit, visitedAmong } from './visit.ts';
-import { createGrouping } from '../../../../cluster/state/grouping.ts';
+import { ingressesReaching } from '../../../../cluster/state/ingress/ingress-backends.ts';
 
 interface Check {
   readonly version: number;
@@ -39,6 +40,9 @@ interface Check {
 
 const { callsInFlightMax, checkedMax, checkMsMin, graceMs, proxiesMax, retryMs, visitMs, visitSpacingMs } =
   domainLimits;
+
+const allPass = (results: readonly NodeResult[]): boolean =>
+  results.length > 0 && results.every(({ fault }) => fault === undefined);
 
 export function createDomainChecks(services: PeerServices): ControllerDefinition {
   const checks = new Map<string, Check>();
@@ -70,16 +74,17 @@ export function createDomainChecks(services: PeerServices): ControllerDefinition
     const known = findingsIn(record);
     const dns = (results?.length ? lookups.recordsOf(state, domain, () => context.wake?.()) : undefined) ?? known;
     const pageError = pages.errorOf(state, domain, () => context.wake?.());
-    const isRecorded =
-      record?.version === version &&
-      sameContent([record.results, known, record.pageError ?? null], [results, dns, pageError]);
+    const isOtherwiseRecorded =
+      record?.version === version && sameContent([known, record.pageError ?? null], [dns, pageError]);
+    const isRecorded = isOtherwiseRecorded && sameContent(record.results, results);
     if (results !== null && !isRecorded) {
       const blank = { apiVersion: 'v1', kind: 'Domain', metadata: { name: host }, version, results, pageError, ...dns };
       const op =
         record === null
           ? createOp(domainRecords, newborn(blank, { uid: context.newUid(), nowWallMs: context.nowWallMs }))
           : updateOp(domainRecords, record, { ...record, version, results, pageError, ...dns });
-      return { steps: [{ ops: [op] }] };
+      // Each node that fails changes the proxies that are visited, and so the results of every domain.
+      return { steps: [{ ops: [op] }], canWait: isOtherwiseRecorded && allPass(record.results) && allPass(results) };
     }
     if (check.dueMs === Infinity) return nothing;
     const waitMs = check.proxies === proxiesIn(state) ? check.dueMs - services.nowMs() : 0;
@@ -165,16 +170,14 @@ function allKeys(state: State): readonly string[] {
   return [...new Set([...domainsIn(state).keys(), ...recorded])].map(domainKey);
 }
 
-const byBackend = createGrouping(ingresses, (ingress) =>
-  routesOf(ingress).map(({ service }) => `${ingress.metadata.namespace}/${service}`),
-);
-
-function domainsChangedBy(state: State, { key, object, previous }: Change): readonly string[] {
+function domainsChangedBy(state: State, change: Change): readonly string[] {
+  const { key, object, previous } = change;
   const { resource, namespace, name } = splitKey(key);
-  if (key === ingressClassKey) return allKeys(state);
+  if (key === ingressClassKey || changesGateways(state, change)) return allKeys(state);
   const isTls = resource === resources.secrets && (object as Secret).data?.['tls.crt'] !== undefined;
-  const concerned = isTls ? [...list(state, ingresses, namespace)] : [];
+  const concerned = [...(isTls ? ingressesAndRoutes(state, namespace) : changedRoutes(state, change))];
   if (resource === ingresses) concerned.push(object, previous ?? object);
-  if (resource === resources.services) concerned.push(...byBackend(state, `${namespace}/${name}`).values());
+  if (resource === resources.services)
+    concerned.push(...ingressesReaching(state, namespace, name), ...routesReaching(state, namespace));
   return concerned.flatMap(routesOf).flatMap(({ host }) => (host === '' ? [] : domainKey(host)));
 }

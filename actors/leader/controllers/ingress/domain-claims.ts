@@ -3,6 +3,7 @@
 import { objectKey, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { domainLimits } from '../../../../cluster/limits/domains.ts';
+import { routeResources } from '../../../../cluster/objects/network/gateway.ts';
 import { hostsOf, ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { resources, updateOp } from '../../../../cluster/objects/objects.ts';
 import {
@@ -11,8 +12,9 @@ import {
   domainOwners,
   domainsAnnotation,
 } from '../../../../cluster/state/ingress/domain-owners.ts';
-import { ingressesNaming } from '../../../../cluster/state/ingress/ingress.ts';
-import { get, list } from '../../../../cluster/state/query.ts';
+import { ingressesAndRoutes, ingressesNaming } from '../../../../cluster/state/ingress/ingress.ts';
+import { changesGateways } from '../../../../cluster/state/ingress/gateway-routes.ts';
+import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
@@ -26,12 +28,13 @@ export const domainClaimsController: ControllerDefinition = {
     const { key, type, object, previous } = change;
     const { resource, namespace } = splitKey(key);
     if (resource === resources.namespaces) return rivalsIn(state, change);
-    if (resource !== ingresses) return [];
+    if (changesGateways(state, change)) return allKeys(state);
+    if (resource !== ingresses && !routeResources.includes(resource)) return [];
     const isSame = type === 'MODIFIED' && object.metadata.generation === previous?.metadata.generation;
     return isSame ? [] : [namespaceKey(namespace)];
   },
   allKeys,
-  startsIdle: (state) => list(state, ingresses).length === 0,
+  startsIdle: (state) => ingressesAndRoutes(state).length === 0,
   reconcile,
 };
 
@@ -53,7 +56,7 @@ function rivalsIn(state: State, { type, object, previous }: Change): readonly st
 }
 
 function allKeys(state: State): readonly string[] {
-  return [...new Set(list(state, ingresses).map(({ metadata }) => namespaceKey(metadata.namespace)))];
+  return [...new Set(ingressesAndRoutes(state).map(({ metadata }) => namespaceKey(metadata.namespace)))];
 }
 
 function reconcile(state: State, key: string): Reconciliation {
@@ -61,7 +64,7 @@ function reconcile(state: State, key: string): Reconciliation {
   if (namespace === null || namespace.metadata.deletionTimestamp !== undefined) return nothing;
   const { metadata } = namespace;
   const owners = domainOwners(state);
-  const hosts = new Set([...claimsOf(namespace), ...list(state, ingresses, metadata.name).flatMap(hostsOf)]);
+  const hosts = new Set([...claimsOf(namespace), ...ingressesAndRoutes(state, metadata.name).flatMap(hostsOf)]);
   const domains = [...hosts]
     .filter((host) => owners.get(host) === metadata.name)
     .sort()

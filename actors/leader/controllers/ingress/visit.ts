@@ -30,16 +30,17 @@ export function planVisit(state: State, { host, routes }: Domain): PlannedVisit 
   const checkPath = reachable.flatMap(({ ingress }) => ingress.metadata.annotations?.[checkPathAnnotation] ?? [])[0];
   const prefix = reachable.find(
     ({ ingress, pathType }) =>
-      pathType === 'Prefix' || (pathType !== 'Exact' && traefikOption(ingress, 'router.pathmatcher').length === 0),
+      pathType === 'Prefix' ||
+      (!['Exact', 'Conditional'].includes(pathType) && traefikOption(ingress, 'router.pathmatcher').length === 0),
   )?.path;
+
+  const flagName = refusalFlag(entryPoint).replace(/=.*/, '');
 
   /** A proxy that lacks the flag would pass the request on to the application. */
   function requestFor(podName: string): VisitRequest | null {
     if (checkPath !== undefined) return { method: 'GET', path: checkPath };
     const pod = get<Pod>(state, objectKey(resources.pods, ingressNames.namespace, podName));
-    const setting = pod?.spec.containers[0]?.args?.findLast((arg) =>
-      arg.toLowerCase().startsWith(refusalFlag(entryPoint).replace(/=.*/, '')),
-    );
+    const setting = pod?.spec.containers[0]?.args?.findLast((arg) => arg.toLowerCase().startsWith(flagName));
     if (prefix === undefined || !/^[\w./~-]*$/.test(prefix) || setting !== refusalFlag(entryPoint)) return null;
     return { method: 'OPTIONS', path: `${prefix.replace(/\/$/, '')}/${refusedCharacter}` };
   }

@@ -50,7 +50,8 @@ export function reconcileWorkload(
   if (figures.peak.bytes === 0) return removal;
   if (stored === null) {
     const record = { apiVersion: 'shoal.dev/v1', kind: 'WorkloadEstimate', metadata: { name }, workload, ...figures };
-    return writeOne(createOp(workloadMemories, newborn(record, { uid: newUid(), nowWallMs })));
+    const canWait = figures.leak === undefined && !pods.some((pod) => isWaiting(pod) || pod.status?.phase === 'Failed');
+    return { ...writeOne(createOp(workloadMemories, newborn(record, { uid: newUid(), nowWallMs }))), canWait };
   }
   const { leak: _leak, leakedRevision: _revision, lastNode: _node, ...kept } = stored;
   const next = { ...kept, ...figures };

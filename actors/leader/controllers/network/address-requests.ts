@@ -2,7 +2,7 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { isIpv4 } from '../../../../cluster/objects/values/ipv4.ts';
-import { nameOfPort } from '../../../../cluster/objects/network/service-claims.ts';
+import { portNamesOf } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Service } from '../../../../cluster/objects/types.ts';
 
 const addressAnnotations = [
@@ -45,8 +45,7 @@ export function sharingObstacle(service: Service, user: Service, ip: string): st
   const isNeighbour = service.metadata.namespace === user.metadata.namespace;
   const bothAsk = isNeighbour && [service, user].every((each) => requestOf(each)?.ip === ip);
   if (!bothAsk && !haveOneKey(service, user)) return `which doesn't have the same ${sharingAnnotations[0]}`;
-  const portsOf = ({ spec }: Service): readonly string[] => (spec.ports ?? []).map(nameOfPort);
-  const port = portsOf(service).find((each) => portsOf(user).includes(each));
+  const port = portNamesOf(service).find((each) => portNamesOf(user).includes(each));
   if (port !== undefined) return `which also has port ${port}`;
   // One node answers for the address, and with `Local` it needs a pod of each.
   const isLocal = ({ spec }: Service): boolean => spec.externalTrafficPolicy === 'Local';

@@ -24,7 +24,7 @@ import {
 import { networkConfigKey } from '../../../../cluster/objects/network/network-config.ts';
 import { membersOf, networkLabel } from '../../../../cluster/objects/network/shared-networks.ts';
 import { createOp, deleteOp, newborn, resources, updateOp } from '../../../../cluster/objects/objects.ts';
-import type { KubeObject, Service } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Service, ServicePort } from '../../../../cluster/objects/types.ts';
 import { closedNamespaces, namespacesOpenTo } from '../../../../cluster/state/network/closed-namespaces.ts';
 import { podRangeTextsOf } from '../../../../cluster/state/network/network-settings.ts';
 import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
@@ -33,6 +33,8 @@ import type { State } from '../../../../cluster/state/state.ts';
 import type { Change, Op } from '../../../../cluster/state/types.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, ReconcileContext, Reconciliation } from '../controller.ts';
+import { lastPortOf } from '../../../../cluster/objects/network/port-ranges.ts';
+import { portName } from '../../../../cluster/objects/network/node-ports.ts';
 
 type PolicySpec = NonNullable<NetworkPolicy['spec']>;
 
@@ -186,11 +188,13 @@ function publishingSpec(service: Service): PolicySpec | null {
   const { type, selector = {}, ports = [] } = service.spec;
   const isPublished = type === 'NodePort' || type === 'LoadBalancer' || textsAt(service, 'spec.externalIPs').length > 0;
   if (!isPublished || ports.length === 0 || Object.keys(selector).length === 0) return null;
+  function targetOf({ port, targetPort = port, protocol = 'TCP' }: ServicePort) {
+    const endPort = lastPortOf(service, portName(port, protocol));
+    return endPort === undefined ? { port: targetPort, protocol } : { port, endPort, protocol };
+  }
   return {
     podSelector: { matchLabels: selector },
     policyTypes: ['Ingress'],
-    ingress: [
-      { ports: ports.map(({ port, targetPort = port, protocol = 'TCP' }) => ({ port: targetPort, protocol })) },
-    ],
+    ingress: [{ ports: ports.map(targetOf) }],
   };
 }

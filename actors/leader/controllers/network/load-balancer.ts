@@ -21,6 +21,7 @@ import {
   loadBalancerCondition as conditionType,
   mayServeBalancers,
   nameOfPort,
+  portNamesOf,
 } from '../../../../cluster/objects/network/service-claims.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { EndpointSlice, Node, Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -66,6 +67,7 @@ import { localFallbackAnnotation } from '../../../../cluster/objects/network/ser
 import { unguarded } from '../culprits.ts';
 import type { PerObject } from '../culprits.ts';
 import { isOfProject } from '../../../../cluster/objects/records/projects/project-runs.ts';
+import { portsBehind } from '../../../../cluster/objects/network/port-ranges.ts';
 
 const theKey = 'load-balancer/cluster';
 
@@ -288,8 +290,8 @@ function assign(state: State, service: Service, holders: PortHolders): Assignmen
 }
 
 /** Redirecting one of these would lock the operator out or split the cluster, even if only some nodes use it. */
-function reservedPort(state: State, { spec }: Service, access: NetworkAccess): string | null {
-  for (const port of (spec.ports ?? []).map(nameOfPort)) {
+function reservedPort(state: State, service: Service, access: NetworkAccess): string | null {
+  for (const port of portNamesOf(service)) {
     const user = reservedFor(state, port, access);
     if (user !== undefined) return `port ${port} on the nodes is used by ${user}`;
   }
@@ -299,12 +301,11 @@ function reservedPort(state: State, { spec }: Service, access: NetworkAccess): s
 /** For each of the Service's ports, the first eligible node that uses it and has a conflict. Sorted by name. */
 function firstInConflict(
   state: State,
-  { spec }: Service,
+  service: Service,
   access: NetworkAccess,
   conflictOf: (node: Node) => string | null,
 ): Node[] {
-  return (spec.ports ?? [])
-    .map(nameOfPort)
+  return portNamesOf(service)
     .filter((port) => !access.takeoverPorts.includes(port))
     .flatMap((port) => nodesUsing(state, port).find((node) => isEligible(node) && conflictOf(node) !== null) ?? [])
     .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
@@ -313,7 +314,7 @@ function firstInConflict(
 /** A program that listens on the port is no obstacle if it is the Service's own pod, on the host's network. */
 function conflictOn(
   node: Node,
-  { spec }: Service,
+  service: Service,
   slices: readonly EndpointSlice[],
   access: NetworkAccess,
 ): string | null {
@@ -325,7 +326,10 @@ function conflictOn(
         ports.some(({ port = 0, protocol }) => portName(port, protocol) === name) &&
         endpoints?.some(({ addresses }) => addresses.includes(address)) === true,
     );
-  const port = (spec.ports ?? []).map(nameOfPort).find((name) => users.has(name) && !isEndpoint(name));
+  const [port] = (service.spec.ports ?? []).map(nameOfPort).flatMap((listed) => {
+    const used = portsBehind(service, listed).find((name) => users.has(name));
+    return used === undefined || isEndpoint(listed) ? [] : used;
+  });
   return port === undefined ? null : `port ${port} on node ${node.metadata.name} is used by ${users.get(port)}`;
 }
 

@@ -6,6 +6,7 @@ import {
   grantedClaims,
   hostPortClaims,
   nodePortClaims,
+  withRanges,
 } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Claim } from '../../../../cluster/objects/network/service-claims.ts';
 import type { Pod, Service } from '../../../../cluster/objects/types.ts';
@@ -30,10 +31,14 @@ const podsWithHostPorts = createSubset<Pod>(
 export function portHolders(state: State, services: readonly Service[], each: PerObject = unguarded): PortHolders {
   const isOnNodes = (ip: string): boolean => ip === '' || nodesAt(state, ip).length > 0;
   const placeOf = ({ ip, port }: Claim): string => `${port} on ${isOnNodes(ip) ? 'the nodes' : ip}`;
+  function placesOf(service: Service, claims: readonly Claim[]): string[] {
+    const distinct = new Map(claims.map((claim) => [placeOf(claim), claim]));
+    return withRanges(service, [...distinct.values()]).map(placeOf);
+  }
   const holders = new Map<string, Service>();
   for (const claimsOf of [nodePortClaims, grantedClaims, externalIpClaims]) {
     for (const service of services) {
-      const places = each.attempt(resources.services, service, () => claimsOf(service).map(placeOf)) ?? [];
+      const places = each.attempt(resources.services, service, () => placesOf(service, claimsOf(service))) ?? [];
       for (const place of places) if (!holders.has(place)) holders.set(place, service);
     }
   }
@@ -58,7 +63,7 @@ export function portHolders(state: State, services: readonly Service[], each: Pe
 
   return {
     take(service, claims) {
-      const places = claims.map(placeOf);
+      const places = placesOf(service, claims);
       for (const place of places) {
         const rival = rivalOf(service, place);
         if (rival !== undefined) return `port ${place} is used by ${rival}`;

@@ -16,6 +16,8 @@ import { dependents, get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Change } from '../../../../cluster/state/types.ts';
 import { overflowOf } from '../../../../cluster/state/volumes/enforced-sizes.ts';
+import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
+import { wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
 
 /** The last time that the container ended by itself, or at its node's hand. */
 export function exitOf(pod: Pod, container: Container): ServiceEnd | null {
@@ -52,8 +54,16 @@ export function removalCause(state: State, { type, object, previous }: Change): 
   if (overflow !== null) return overflow;
 
   const { namespace = '' } = pod.metadata,
-    owner = controllerOf(pod),
-    set = owner && get(state, objectKey(resources.replicaSets, namespace, owner.name));
+    owner = controllerOf(pod);
+  if (owner?.kind === 'DaemonSet') {
+    const daemonSet = get(state, objectKey(workloads.daemonSets, namespace, owner.name));
+    if (daemonSet === null || wantsNoPods(daemonSet)) return 'stopped';
+    const isUpdating =
+      daemonSet.metadata.generation !== numberAt(daemonSet, 'status.observedGeneration') ||
+      numberAt(daemonSet, 'status.updatedNumberScheduled') !== numberAt(daemonSet, 'status.desiredNumberScheduled');
+    return isUpdating ? 'a deployment' : 'its pod was deleted';
+  }
+  const set = owner && get(state, objectKey(resources.replicaSets, namespace, owner.name));
   const deployment = set && get(state, objectKey(resources.deployments, namespace, controllerOf(set)?.name ?? ''));
   if (set === null || !numberAt(deployment, 'spec.replicas')) return 'stopped';
   const left = dependents(state, set.metadata.uid).filter((each) => isActive(each.object as Pod));

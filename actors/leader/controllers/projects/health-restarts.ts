@@ -29,6 +29,7 @@ import type { PeerServices } from '../../../core/services.ts';
 import { nothing } from '../controller.ts';
 import type { ControllerDefinition, Reconciliation } from '../controller.ts';
 import { writeOne } from '../steps.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export function createHealthRestartController({ nowMs }: Pick<PeerServices, 'nowMs'>): ControllerDefinition {
   /** By the key of a namespace with failing pods. */
@@ -54,7 +55,7 @@ export function createHealthRestartController({ nowMs }: Pick<PeerServices, 'now
 
   function keysOf(state: State, { key, object }: Change): readonly string[] {
     const { resource, namespace } = splitKey(key);
-    if (resource !== resources.pods && resource !== resources.deployments) return [];
+    if (resource !== resources.pods && !isServer(object)) return [];
     if (composeServiceOf(object) === undefined) return [];
     return podsFailingTheirChecks(state, namespace).length > 0 ? [namespaceKey(namespace)] : [];
   }

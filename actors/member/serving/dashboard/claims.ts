@@ -1,6 +1,5 @@
 // Summarizes claims with the copies of their volumes, and says why one is not healthy.
 
-import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { quantityValue } from '../../../../cluster/objects/quantity.ts';
 import { classKey, classNameOf, selectedNodeAnnotation } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolumeClaim, StorageClass } from '../../../../cluster/objects/kinds/storage.ts';
@@ -9,6 +8,7 @@ import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { VolumeSummary } from '../../../../cluster/state/volumes/volume-listing.ts';
+import { shortCause } from '../../status/applications/causes.ts';
 
 /** `volume` is undefined unless the claim is bound to a volume of a built-in class. */
 export function claimView(state: State, claim: PersistentVolumeClaim, volume: VolumeSummary | undefined): ClaimView {
@@ -22,7 +22,7 @@ export function claimView(state: State, claim: PersistentVolumeClaim, volume: Vo
     namespace,
     name,
     status: shown,
-    cause: cause.slice(0, dashboardLimits.causeCharsMax),
+    cause: shortCause(cause),
     storageClass: classNameOf(claim),
     sizeBytes: quantityValue(status?.capacity?.['storage'] ?? spec.resources?.requests?.['storage'] ?? '0') ?? 0,
     ...(volume?.use && {

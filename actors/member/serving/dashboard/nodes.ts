@@ -14,6 +14,7 @@ import type { Failures } from '../../../core/failures.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import { nodeOf } from '../../status/nodes/member-nodes.ts';
 import type { MemberStatus, WorkerStatus } from '../../status/status.ts';
+import { gpusOn } from '../../../../cluster/objects/records/nodes/gpus.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
 
 export function nodesOf(
@@ -40,6 +41,7 @@ export function nodesOf(
       memoryBytes: memoryBytes(node?.status?.allocatable),
       capacity: { cpuMilli: cpuMilli(node?.status?.capacity), memoryBytes: memoryBytes(node?.status?.capacity) },
       ...bootField(node),
+      ...gpuField(node),
       // The conditions of a dead member are out of date.
       brokenPaths: member?.liveness === 'dead' ? [] : brokenPathsOf(node),
     };
@@ -52,6 +54,9 @@ export function nodesOf(
 
 const witnessField = (node: Node | null): Pick<NodeView, 'isWitness'> =>
   node !== null && isWitnessNode(node) ? { isWitness: true } : {};
+
+const gpuField = (node: Node | null): Pick<NodeView, 'hasGpus'> =>
+  node !== null && gpusOn(node).cards.length > 0 ? { hasGpus: true } : {};
 
 function bootField(node: Node | null): Pick<NodeView, 'bootId'> {
   const bootId = node?.status?.nodeInfo?.['bootID'];

@@ -171,6 +171,7 @@ function releasesOf(state: State, namespace: string): ReleaseView[] | null {
       user: release.user,
       commit: release.commit,
       atMs: Date.parse(release.startedAt ?? release.deployedAt ?? '') || null,
+      currentAtMs: Date.parse(release.deployedAt ?? '') || null,
       isRollbackTarget: release.number === rollbackTargetOf(all),
       images: release.images,
       migrations: release.migrations,

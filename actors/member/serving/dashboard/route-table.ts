@@ -25,6 +25,7 @@ export interface DashboardViews {
   overview(user: UserInfo, namespace: string, knownRevision: string): Overview;
   usage(user: UserInfo, namespace: string, name: string): UsageView;
   memory(namespace: string, respond: Respond): void;
+  gpus(name: string, mayList: MayList, send: (value: unknown) => void): void;
   projectHistory(namespace: string, period: string, mayList: MayList, respond: Respond): void;
   nodeHistory(name: string, period: string, respond: Respond): void;
   podActors(namespace: string, name: string, respond: Respond): void;
@@ -92,6 +93,13 @@ export const dashboardRoutes: readonly Route<DashboardCall>[] = [
     callers: whoMay('list', resources.pods, 'namespaced'),
     summary: 'Lists the memory use of the workloads in `?namespace`.',
     handle: ({ views, namespace, respond }) => views.memory(namespace, respond),
+  },
+  {
+    method: 'GET',
+    path: `${dashboardPrefix}gpus`,
+    callers: whoMay('list', resources.nodes, 'cluster'),
+    summary: 'Lists the GPUs of all nodes, or of the node `?name`, with their use.',
+    handle: ({ views, name, mayList, send }) => views.gpus(name, mayList, send),
   },
   {
     method: 'GET',

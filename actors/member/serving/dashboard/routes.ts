@@ -4,10 +4,11 @@
 import { parseQuery } from '../../../../cluster/api/model/query.ts';
 import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
-import type { Overview, TimelineEntry, UsageView } from '../../../../cluster/protocol/dashboard.ts';
+import type { Overview, ProblemView, TimelineEntry, UsageView } from '../../../../cluster/protocol/dashboard.ts';
 import type { ApiRequest, ApiResponse, UserInfo } from '../../../../cluster/protocol/request.ts';
 import {
   failure,
@@ -17,15 +18,18 @@ import {
   problemResponse,
 } from '../../../../cluster/protocol/status.ts';
 import type { Problem } from '../../../../cluster/protocol/status.ts';
+import { gpuNodesIn } from '../../../../cluster/state/nodes/gpu-nodes.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
 import type { Core } from '../../../core/core.ts';
 import { attempt } from '../../../core/supervisor.ts';
+import { abridged } from '../../status/abridged.ts';
 import { nodeOf } from '../../status/nodes/member-nodes.ts';
 import type { MemberStatus, PeerStatus, WorkerStatus } from '../../status/status.ts';
 import type { ActorQueries } from '../../../node-api/actor-queries.ts';
 import type { Usages } from '../../../node-api/usage.ts';
 import { serveMemory } from '../routes/projects/memory.ts';
-import { statusFor } from '../routes/cluster/observers.ts';
+import { listGpus } from '../routes/cluster/gpu-routes.ts';
+import { homeOf, statusFor } from '../routes/cluster/observers.ts';
 import { findRoute } from '../routes/route.ts';
 import { nodesOf, serversOf } from './nodes.ts';
 import { projectsOf, releaseEntries } from './projects.ts';
@@ -42,6 +46,7 @@ import { gatherHistory, isOutage } from './history.ts';
 import type { HistoryQuery } from './history.ts';
 
 export interface DashboardSources {
+  /** With every problem. */
   status(): PeerStatus;
   timeline(): readonly TimelineEntry[];
   readonly actors: Pick<ActorQueries, 'ask'>;
@@ -95,6 +100,7 @@ export function createDashboardRoutes(
     overview,
     usage,
     memory,
+    gpus,
     projectHistory,
     nodeHistory,
     podActors,
@@ -120,9 +126,18 @@ export function createDashboardRoutes(
   function memory(namespace: string, respond: Respond): void {
     if (namespace === '') return respond(failure(400, 'BadRequest', 'name a namespace'));
     if (sources.measure === undefined) return respond(unavailable('this peer measures no use'));
-    serveMemory(core, sources.measure, { namespace, wantsShortages: false }, (answer) =>
-      respond(json(JSON.stringify(answer))),
+    serveMemory(
+      core,
+      { measure: sources.measure, nodePages: sources.pages },
+      { namespace, wantsShortages: false },
+      (answer) => respond(json(JSON.stringify(answer))),
     );
+  }
+
+  function gpus(name: string, mayList: MayList, send: (value: unknown) => void): void {
+    const nodes = gpuNodesIn(core.state).filter(({ metadata }) => name === '' || metadata.name === name);
+    const sees = (namespace: string): boolean => mayList(resources.pods, namespace);
+    listGpus(core, sources.pages, nodes, sees, (found) => send(found));
   }
 
   function overview(user: UserInfo, namespace: string, knownRevision: string): Overview {
@@ -135,13 +150,13 @@ export function createDashboardRoutes(
       survives,
       members,
       workers,
-      problems,
       backups = [],
       transfers = [],
       floatingIPs = [],
       certificates = [],
       domains = [],
     } = status;
+    const { problems } = abridged(status);
     const mayList = mayListFor(user);
     const mayListAt = (resource: ResourceName, qualified: string | null): boolean =>
       !qualified || mayList(resource, qualified.split('/')[0] ?? '');
@@ -170,6 +185,7 @@ export function createDashboardRoutes(
       nowMs: core.ports.clock.wallMs(),
       servers: attempt(core, { name: 'dashboard', key: 'servers' }, () => serversOf(state, members)) ?? [],
       projects: projectsOf(state, namespace, domains, mayList),
+      problems: namespacedProblems(status, namespace, mayList),
       revision: state.revision,
       workloads:
         knownRevision === String(state.revision) ? null : workloadsOf(state, namespace, mayList, core.failures),
@@ -281,6 +297,18 @@ export function createDashboardRoutes(
     route(request, respond);
     return true;
   };
+}
+
+/** `status` has only what the user may see. `within` is a namespace, or empty for all. */
+function namespacedProblems({ problems }: PeerStatus, within: string, mayList: MayList): ProblemView[] {
+  return problems
+    .map((problem) => {
+      const { reason, subject, message, causedBy, culprit } = problem;
+      return { reason, subject, message, causedBy, culprit, namespace: homeOf(problem) };
+    })
+    .filter(({ namespace }) => namespace !== '' && (within === '' || namespace === within))
+    .filter(({ subject, namespace }) => !subject.startsWith('claim/') || mayList(storage.claims, namespace))
+    .slice(0, dashboardLimits.objectsMax);
 }
 
 const unavailable = (message: string): ApiResponse => failure(503, 'ServiceUnavailable', message);

@@ -11,6 +11,11 @@ import { wantsPods } from '../../../../cluster/state/projects/handovers.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { slicesOfService } from '../../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
+import { parentsOf } from '../../../../cluster/objects/network/gateway.ts';
+import type { GatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
+import { ingressNames } from '../../../../cluster/objects/network/ingress.ts';
+import { whyUnserved } from '../../status/ingress/gateway-problems.ts';
+import { portOrRange } from '../../../../cluster/objects/network/service-claims.ts';
 
 /** Whether the user may list a resource in the object's namespace. */
 type MayList = (resource: ResourceName) => boolean;
@@ -30,13 +35,13 @@ export function serviceView(state: State, service: Service, mayList: MayList): S
     external,
     type: spec.clusterIP === 'None' ? 'Headless' : (spec.type ?? 'ClusterIP'),
     address: spec.externalName ?? (spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? '')),
-    ports: (spec.ports ?? []).map(portText),
+    ports: (spec.ports ?? []).map((port) => portText(service, port)),
     cause: endpointsCause(state, service, endpoints) || (isUnassigned ? 'it has no external address yet' : ''),
   };
 }
 
-const portText = ({ port, nodePort, protocol = 'TCP' }: ServicePort): string =>
-  `${port}${nodePort ? `:${nodePort}` : ''}/${protocol}`;
+const portText = (service: Service, port: ServicePort): string =>
+  `${portOrRange(service, port)}${port.nodePort ? `:${port.nodePort}` : ''}/${port.protocol ?? 'TCP'}`;
 
 const balancerAddresses = (object: KubeObject): string[] =>
   listAt(object, 'status.loadBalancer.ingress').map((each) => textAt(each, 'ip') || textAt(each, 'hostname'));
@@ -84,6 +89,22 @@ export function ingressView(state: State, ingress: KubeObject, mayList: MayList)
   };
 }
 
+/** `route` is one that Shoal's Traefik serves or is about to. */
+export function httpRouteView(state: State, route: GatewayRoute, mayList: MayList): IngressView {
+  const view = ingressView(state, route, mayList);
+  const proxy = route.isServed
+    ? get(state, objectKey(resources.services, ingressNames.namespace, ingressNames.proxy))
+    : null;
+  const unserved = route.isServed ? '' : (whyUnserved(state, route.source) ?? 'it attaches to no listener');
+  return {
+    ...view,
+    kind: 'HTTPRoute',
+    className: [...new Set(parentsOf(route.source).map(({ gatewayId }) => gatewayId))].join(', '),
+    addresses: proxy === null ? [] : balancerAddresses(proxy),
+    cause: unserved || route.fault || (view.routes.find(({ cause }) => cause !== '')?.cause ?? ''),
+  };
+}
+
 function backendOf(
   state: State,
   namespace: string,
@@ -91,9 +112,14 @@ function backendOf(
   mayList: MayList,
 ): Pick<RouteView, 'backend' | 'cause'> {
   const name = textAt(backend, 'service.name');
+  if (at(backend, 'isInProxy') === true && at(backend, 'resource') === undefined)
+    return { backend: 'Traefik', cause: '' };
   if (name === '')
     return { backend: `${textAt(backend, 'resource.kind')}/${textAt(backend, 'resource.name')}`, cause: '' };
   const port = numberAt(backend, 'service.port.number') ?? textAt(backend, 'service.port.name');
+  const elsewhere = textAt(backend, 'service.namespace');
+  // The user may have no right to see that Service.
+  if (elsewhere !== '') return { backend: `${elsewhere}/${name}:${port}`, cause: '' };
   const cause = mayList(resources.services) ? backendCause(state, namespace, name, port, mayList) : '';
   return { backend: `${name}:${port}`, cause };
 }

@@ -48,10 +48,13 @@ function readingOf(name: string, text: string): Reading | null {
   } catch {
     return null;
   }
+  const use = useOf(summary, 'node.', 'fs');
+  const availableBytes = numberAt(summary, 'node.memory.availableBytes') ?? null;
   return {
     node: {
       name,
-      ...useOf(summary, 'node.', 'fs'),
+      ...use,
+      memoryCapacityBytes: availableBytes === null ? null : availableBytes + (use.memoryBytes ?? 0),
       diskCapacityBytes: numberAt(summary, 'node.fs.capacityBytes') ?? null,
     },
     pods: listAt(summary, 'pods').map((pod) => ({

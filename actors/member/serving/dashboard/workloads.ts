@@ -5,7 +5,7 @@ import { objectKey, resourceName } from '../../../../cluster/ids.ts';
 import type { ResourceName } from '../../../../cluster/ids.ts';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { isReady } from '../../../../cluster/objects/conditions.ts';
-import { numberAt } from '../../../../cluster/objects/fields.ts';
+import { at, numberAt } from '../../../../cluster/objects/fields.ts';
 import { enclosingWorkload, presumedWorkload, workloadId } from '../../../../cluster/objects/kinds/applications.ts';
 import type { WorkloadName } from '../../../../cluster/objects/kinds/applications.ts';
 import { allowsManyNodes, csiVolumeOf } from '../../../../cluster/objects/kinds/csi.ts';
@@ -32,7 +32,10 @@ import { attempt } from '../../../core/supervisor.ts';
 import { jobOutcome, podCause, workloadCause } from '../../status/applications/causes.ts';
 import { claimView } from './claims.ts';
 import { ingresses } from '../../../../cluster/objects/network/ingress.ts';
-import { ingressView, serviceView } from './services.ts';
+import { httpRoutes } from '../../../../cluster/objects/network/gateway.ts';
+import type { GatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
+import { httpRouteView, ingressView, serviceView } from './services.ts';
+import { gatewayRoutesIn } from '../../../../cluster/state/ingress/gateway-routes.ts';
 
 /** An empty namespace stands for all of them. */
 export type MayList = (resource: ResourceName, namespace: string) => boolean;
@@ -74,6 +77,7 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
             service,
             cause: parts.map(workloadCause).find(Boolean) ?? '',
             outcome: kind === 'Job' ? jobOutcome(workload) : null,
+            ...(kind === 'CronJob' && at(workload, 'spec.suspend') !== true && { isScheduled: true as const }),
             ...(lastEnd && mayList(resources.pods, within) && { lastEnd }),
           };
     applications.set(id, { id, namespace: within, kind, name, ...details });
@@ -94,8 +98,11 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
     });
   }
 
-  function shown<T extends KubeObject, Row>(resource: ResourceName, rowOf: (object: T) => Row): Row[] {
-    const all = visible<T>(resource);
+  function shown<T extends KubeObject, Row>(
+    resource: ResourceName,
+    rowOf: (object: T) => Row,
+    all = visible<T>(resource),
+  ): Row[] {
     omitted += Math.max(0, all.length - dashboardLimits.objectsMax);
     return rowsOf(failures, all.slice(0, dashboardLimits.objectsMax), rowOf);
   }
@@ -115,6 +122,10 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
   const shownPods = visible<Pod>(resources.pods).slice(0, dashboardLimits.objectsMax);
   const needs = attempt({ failures }, { name: 'dashboard', key: 'needs' }, () => neededById(state, shownPods));
   const volumes = new Map(summaries.map((volume) => [volume.name, volume]));
+  const routes = gatewayRoutesIn(state).all.filter(
+    ({ kind, metadata: { namespace: own = '' } }) =>
+      kind === 'HTTPRoute' && ['', own].includes(namespace) && mayList(httpRoutes, own),
+  );
   // The right to list all pods reveals only those namespaces that have some.
   const hidesEmpty = mayList(resources.pods, '') && !mayList(resources.namespaces, '');
   return {
@@ -125,7 +136,10 @@ export function workloadsOf(state: State, namespace: string, mayList: MayList, f
       .map((each) => ({ ...each, ...needs?.get(each.id), images: [...(images.get(each.id) ?? [])] }))
       .sort((a, b) => (a.id < b.id ? -1 : 1)),
     services: shown(resources.services, (service: Service) => serviceView(state, service, beside(service))),
-    ingresses: shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
+    ingresses: [
+      ...shown(ingresses, (ingress) => ingressView(state, ingress, beside(ingress))),
+      ...shown(httpRoutes, (route: GatewayRoute) => httpRouteView(state, route, beside(route)), routes),
+    ],
     claims: shown(storage.claims, (claim: PersistentVolumeClaim) =>
       claimView(state, claim, claim.status?.phase === 'Bound' ? volumes.get(claim.spec.volumeName ?? '') : undefined),
     ),
@@ -178,6 +192,7 @@ function podView(state: State, pod: Pod, application: string): PodView {
     created,
     node: pod.spec.nodeName ?? '',
     health,
+    ...(pod.status?.phase === 'Failed' && { hasFailed: true as const }),
     cause: health === 'waiting' || health === 'failing' ? podCause(pod) : '',
     isReplaceable: isReplaceable(pod) || isFailedOver(state, pod),
     ...(claims.length > 0 && { claims }),

@@ -7,13 +7,16 @@ import type { Op } from '../../../../cluster/state/types.ts';
 import type { HostServices, SubmitOutcome } from '../../../core/services.ts';
 import type { Caller } from '../../notifier/calls.ts';
 import type { PeerStatus } from '../../status/status.ts';
+import type { KubeletPages } from '../../../node-api/kubelet-pages.ts';
 import type { Usages } from '../../../node-api/usage.ts';
 
 export interface AdminHooks {
+  /** With every problem. */
   status(): PeerStatus;
   readonly callouts?: Caller['callouts'];
   readonly host?: HostServices | undefined;
   readonly measure?: Usages['find'];
+  readonly nodePages?: Pick<KubeletPages, 'get'>;
   members(): readonly LogMember[];
   /** The most that the state may be out of date; null if it hasn't been current since this peer started. */
   ageMs?(): number | null;

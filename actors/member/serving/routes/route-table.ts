@@ -5,6 +5,7 @@ import { clusterRoutes } from './cluster/cluster-routes.ts';
 import { closingRoutes } from './projects/closing-routes.ts';
 import { credentialRoutes } from './cluster/credential-routes.ts';
 import { drillRoutes } from './backups/drills.ts';
+import { gpuRoutes } from './cluster/gpu-routes.ts';
 import { membershipRoutes } from './cluster/membership-routes.ts';
 import { memoryRoutes } from './projects/memory.ts';
 import { pointRoutes } from './backups/points.ts';
@@ -24,6 +25,7 @@ export const routesByFeature: Readonly<Record<string, readonly Route[]>> = {
   'Deployments and sites': [...siteRoutes, ...closingRoutes],
   Previews: previewRoutes,
   Memory: memoryRoutes,
+  GPUs: gpuRoutes,
   Volumes: volumeRoutes,
   Backups: backupRoutes,
   Drills: drillRoutes,

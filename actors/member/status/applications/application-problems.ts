@@ -2,6 +2,7 @@
 // pods, or are stuck in a rollout. Only the first of these problems is reported for each.
 
 import type { ResourceName } from '../../../../cluster/ids.ts';
+import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { kubeletLimits } from '../../../../cluster/limits/kubelet.ts';
 import { nodeLostCondition, conditionOf, isReady, isReadyNode } from '../../../../cluster/objects/conditions.ts';
 import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
@@ -13,6 +14,7 @@ import { isReplaced, isRestarting } from '../../../../cluster/objects/records/ap
 import { isAhead, parseTime } from '../../../../cluster/objects/values/time.ts';
 import type { Condition, ContainerStatus, KubeObject, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
+import { podsToBlame } from '../../../../cluster/protocol/dashboard.ts';
 import { namespaceNamed } from '../../../../cluster/state/projects/previews.ts';
 import { dependents, list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -97,7 +99,15 @@ export function* scanApplications(
   ];
   // A namespace that is being deleted loses its pods before its workloads.
   const wanted = all.filter(({ namespace = '' }) => !namespaceNamed(state, namespace)?.metadata.deletionTimestamp);
-  return [...Map.groupBy(wanted, ({ subject }) => subject).values()].flatMap((same) => same.slice(0, 1));
+  return [...Map.groupBy(wanted, ({ subject }) => subject).values()].flatMap(firstProblemOf);
+}
+
+/** The first of one workload's problems. It also names the other pods that have it. */
+function firstProblemOf([first, ...others]: readonly Problem[]): Problem[] {
+  if (first === undefined) return [];
+  const otherPods = others.filter(({ reason }) => reason === first.reason).flatMap(podsToBlame);
+  if (first.culprit === undefined || otherPods.length === 0) return [first];
+  return [{ ...first, culprit: { ...first.culprit, otherPods: otherPods.slice(0, dashboardLimits.otherCulpritsMax) } }];
 }
 
 const containersOf = ({ status }: Pod): readonly ContainerStatus[] => [
@@ -124,13 +134,11 @@ function crashLoop(state: State, pod: Pod, nowMs: number): Problem | null {
     end?.reason === 'OOMKilled'
       ? ['ran out of memory', 'Raise its memory limit, or see']
       : [`exited with code ${end?.exitCode}`, 'See'];
-  return problem(
-    'CrashLoop',
-    workloadOf(state, pod),
+  const text =
     `is crashing in a loop: container ${container.name} ${how}. ` +
-      `${fix} \`kubectl logs -n ${namespace} ${name} -c ${container.name} --previous\`.` +
-      damageHint(pod, end),
-  );
+    `${fix} \`kubectl logs -n ${namespace} ${name} -c ${container.name} --previous\`.` +
+    damageHint(pod, end);
+  return podProblem('CrashLoop', state, pod, text, container.name);
 }
 
 /** runc exits with 255 if it can't execute the program. Only Docker's classic store lets a node find the damage itself. */
@@ -186,13 +194,13 @@ function fenced(state: State, pod: Pod, cause: string): Problem {
   const text =
     `keeps being fenced: pod ${pod.metadata.name} is killed and restarted. The last time, ${cause}. ` +
     "The application is not at fault. Check the nodes' disks, load and network with `shoal doctor`.";
-  return problem('RepeatedlyFenced', workloadOf(state, pod), text);
+  return podProblem('RepeatedlyFenced', state, pod, text);
 }
 
 function flapping(state: State, pod: Pod): Problem {
   const { namespace, name } = pod.metadata;
   const text = `is flapping: pod ${name} keeps losing its readiness. See \`kubectl describe -n ${namespace} pod/${name}\`.`;
-  return problem('Flapping', workloadOf(state, pod), text);
+  return podProblem('Flapping', state, pod, text);
 }
 
 function evicted(state: State, pod: Pod, cause: string): Problem {
@@ -383,6 +391,11 @@ const unreadySince = ({ metadata, status }: Pod): string | undefined =>
 const ageMs = (time: string | undefined, nowMs: number): number => nowMs - (parseTime(time) ?? nowMs);
 
 const named = ({ kind, metadata: { namespace = '', name } }: KubeObject): WorkloadName => ({ kind, namespace, name });
+
+function podProblem(reason: Problem['reason'], state: State, pod: Pod, text: string, container?: string): Problem {
+  const culprit = { pod: pod.metadata.name, ...(container !== undefined && { container }) };
+  return { ...problem(reason, workloadOf(state, pod), text), culprit };
+}
 
 const problem = (reason: Problem['reason'], { kind, namespace, name }: WorkloadName, text: string): Problem => ({
   reason,

@@ -5,7 +5,7 @@ import { limits } from '../../../../cluster/limits.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { Core } from '../../../core/core.ts';
-import { advance, finish } from '../../../core/scan.ts';
+import { advance, finish, restAfterLateReview } from '../../../core/scan.ts';
 import type { Scan } from '../../../core/scan.ts';
 import { attempt } from '../../../core/supervisor.ts';
 import type { Problem } from '../../../peer/status.ts';
@@ -30,16 +30,18 @@ export function createApplicationReview(core: Core, history: ApplicationHistory)
 
   function begin(): void {
     isReviewing = isLarge();
-    if (isReviewing) proceed(newScan());
+    if (isReviewing) proceed(newScan(), core.now());
     else last = null;
   }
 
-  function proceed(scan: Scan<Problem[]>): void {
+  /** `dueMs`: when this slice would run if the thread had been free all along. */
+  function proceed(scan: Scan<Problem[]>, dueMs: number): void {
     const step = attempt(core, { name: 'status', key: 'applications' }, () => advance(scan));
-    if (step !== undefined && step.done !== true) return after(limits.reviewSlicePauseMs, () => proceed(scan));
+    const pauseMs = limits.reviewSlicePauseMs;
+    if (step !== undefined && step.done !== true) return after(pauseMs, () => proceed(scan, dueMs + pauseMs));
     // After a throw, the last result must not pass for a current one.
     last = step?.value ?? null;
-    after(limits.applicationReviewMs, begin);
+    after(limits.applicationReviewMs + restAfterLateReview(core.now() - dueMs), begin);
   }
 
   return {

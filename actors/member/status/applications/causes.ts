@@ -26,7 +26,17 @@ export function podCause(pod: Pod): string {
     check ||
     containers.map(containerCause).find(Boolean) ||
     failed('Ready');
-  return cause.slice(0, dashboardLimits.causeCharsMax);
+  return shortCause(cause);
+}
+
+/** Leaves out the middle of a long cause, because a chain of errors has its subject first and its reason last. */
+export function shortCause(cause: string): string {
+  if (cause.length <= dashboardLimits.causeCharsMax) return cause;
+  const gap = ' … ';
+  const partChars = Math.floor((dashboardLimits.causeCharsMax - gap.length) / 2);
+  const start = cause.slice(0, partChars).replace(/\s+\S*$/, '');
+  const end = cause.slice(-partChars).replace(/^\S*\s+/, '');
+  return `${start}${gap}${end}`.toWellFormed();
 }
 
 function containerCause({ name = '', state, lastState, ready }: ContainerStatus): string {
@@ -47,7 +57,7 @@ const conditionsOf = (workload: KubeObject): readonly Condition[] =>
 /** Why the workload can't create pods, or why a Job has failed. */
 export function workloadCause(workload: KubeObject): string {
   const failure = conditionsOf(workload).find(({ type }) => type === 'ReplicaFailure' || type === 'Failed');
-  return (failure?.message ?? '').slice(0, dashboardLimits.causeCharsMax);
+  return shortCause(failure?.message ?? '');
 }
 
 export function jobOutcome(job: KubeObject): 'Completed' | 'Failed' | null {

@@ -1,7 +1,7 @@
 // Says whether Shoal will restart a compose service that fails its health check, and how to do that by hand.
 
 import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
-import { strayDatabasesOf } from '../../../../cluster/objects/records/projects/stray-databases.ts';
+import { hasStrayDatabase } from '../../../../cluster/objects/records/projects/stray-databases.ts';
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import {
   isFailingItsCheck,
@@ -15,7 +15,7 @@ import type { State } from '../../../../cluster/state/state.ts';
 export function restartOutlook(state: State, pods: readonly Pod[]): string {
   const pod = pods.find(isFailingItsCheck);
   if (pod === undefined) return '';
-  if (strayDatabasesOf(pod).length > 0) return " A restart would lose its database, so Shoal doesn't restart it.";
+  if (hasStrayDatabase(pod)) return " A restart would lose its database, so Shoal doesn't restart it.";
   const command = `\`shoal compose -p ${pod.metadata.namespace} restart ${composeServiceOf(pod)}\``;
   if (!isRestartedWhenUnhealthy(state, pod)) return ` Shoal doesn't restart it for that; ${command} does.`;
   const obstacle = restartObstacle(state, pod);

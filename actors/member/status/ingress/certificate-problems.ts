@@ -8,6 +8,7 @@ import { certificateLimits } from '../../../../cluster/limits/certificates.ts';
 import { memoize } from '../../../../cluster/memoize.ts';
 import { tlsAcmeAnnotation, tlsEntriesOf } from '../../../../cluster/objects/network/acme.ts';
 import { dueAtMs, whenLeft } from '../../../../cluster/objects/network/acme-secret.ts';
+import { isGatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { rfc3339 } from '../../../../cluster/objects/values/time.ts';
 import type { Secret } from '../../../../cluster/objects/types.ts';
@@ -48,7 +49,10 @@ function orderedCertificates(state: State, nowWallMs: number): readonly Certific
 const unexplained = "Its renewal is overdue. Check the leader's clock, and the events of its Ingress.";
 
 function obstacleOf(wanted: WantedCertificate, { secret, held, record }: Standing, isOn: boolean): string | null {
-  const removal = `remove the annotation ${tlsAcmeAnnotation} from Ingress ${wanted.ingress.metadata.name}`;
+  const { name } = wanted.ingress.metadata;
+  const removal = isGatewayRoute(wanted.ingress)
+    ? `annotate HTTPRoute ${name} with ${tlsAcmeAnnotation}=false`
+    : `remove the annotation ${tlsAcmeAnnotation} from Ingress ${name}`;
   if (wanted.refusal !== null) return wanted.refusal;
   if (secret !== null && held === null) {
     return `Shoal did not write what its Secret holds, and leaves it alone. Delete the Secret or name another, or ${removal}.`;

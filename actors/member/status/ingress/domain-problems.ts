@@ -10,10 +10,13 @@ import {
   ingressNames,
   proxyNamesOf,
   routesOf,
+  sharingAnnotation,
   traefikOption,
 } from '../../../../cluster/objects/network/ingress.ts';
 import type { IngressRoute } from '../../../../cluster/objects/network/ingress.ts';
 import { hasPassword, passwordAnnotation, pathsLeftOpen } from '../../../../cluster/objects/network/site.ts';
+import { coversHost } from '../../../../cluster/objects/network/gateway.ts';
+import { isGatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { matchesLabels } from '../../../../cluster/objects/selector.ts';
 import type { Labels } from '../../../../cluster/objects/selector.ts';
@@ -23,7 +26,6 @@ import {
   foreignDomain,
   proxyNameRival,
   sharesDomains,
-  sharingAnnotation,
 } from '../../../../cluster/state/ingress/domain-owners.ts';
 import {
   backendOf,
@@ -101,24 +103,24 @@ function proxyProblems(state: State, domains: readonly JudgedDomain[]): readonly
 }
 
 function problemOf(
-  { metadata: { namespace = '', name } }: KubeObject,
+  { kind, metadata: { namespace = '', name } }: KubeObject,
   reason: Problem['reason'],
   text: string,
 ): Problem {
   return {
     reason,
-    subject: `ingress/${namespace}/${name}`,
+    subject: `${kind.toLowerCase()}/${namespace}/${name}`,
     namespace,
-    message: `Ingress ${namespace}/${name} ${text}`,
+    message: `${kind} ${namespace}/${name} ${text}`,
   };
 }
 
 function backendProblem(state: State, ingress: KubeObject): readonly Problem[] {
-  for (const route of routesOf(ingress)) {
+  for (const route of routesOf(ingress).filter(({ isInProxy }) => !isInProxy)) {
     const backend = backendOf(state, ingress.metadata.namespace ?? '', route);
     const why = typeof backend === 'string' ? backend : whyEmpty(state, backend, route);
     if (why === null) continue;
-    const text = `has no backend for ${route.host}${route.path || '/'}: ${why}. Correct the Ingress or the Service.`;
+    const text = `has no backend for ${route.host}${route.path || '/'}: ${why}. Correct the ${ingress.kind} or the Service.`;
     return [problemOf(ingress, 'RouteWithoutBackend', text)];
   }
   return [];
@@ -152,7 +154,7 @@ function openPathProblems(state: State): readonly Problem[] {
       if (path === undefined) continue;
       const text =
         `serves ${path} without the password that Ingress ${site.metadata.namespace}/${site.metadata.name} asks for on that domain. ` +
-        `Give it the annotation ${passwordAnnotation}, or delete it.`;
+        `${isGatewayRoute(other) ? 'Give it another host' : `Give it the annotation ${passwordAnnotation}`}, or delete it.`;
       problems.set(other, problemOf(other, 'PathWithoutPassword', text));
     }
   }
@@ -161,7 +163,8 @@ function openPathProblems(state: State): readonly Problem[] {
 
 function sharingProblem(state: State, ingress: KubeObject): readonly Problem[] {
   const { namespace = '', name } = ingress.metadata;
-  for (const proxyName of servedIngresses(state).length > 0 ? proxyNamesOf(ingress) : []) {
+  const hasProxyNames = servedIngresses(state).length > 0 && !isGatewayRoute(ingress);
+  for (const proxyName of hasProxyNames ? proxyNamesOf(ingress) : []) {
     const { metadata } = proxyNameRival(state, proxyName, ingress) ?? {};
     if (metadata === undefined) continue;
     const text =
@@ -170,15 +173,26 @@ function sharingProblem(state: State, ingress: KubeObject): readonly Problem[] {
     return [problemOf(ingress, 'DomainShared', text)];
   }
   if (sharesDomains(ingress)) return [];
-  // Traefik ranks rules by their length, so without a host only one for `/` is sure to come last.
-  const isRanked = ['priority', 'pathmatcher'].some((option) => traefikOption(ingress, `router.${option}`).length > 0);
-  const mayOutrank = routesOf(ingress).some(({ host, path }) => host === '' && (isRanked || path.length > 1));
-  const [overlap] = [...hostsOf(ingress), ...(mayOutrank ? [''] : [])]
-    .filter((host) => !host.startsWith('*') || routesOf(ingress).some((route) => route.host === host))
-    .flatMap((host) => foreignDomain(domainOwners(state), host, namespace) ?? []);
+  const [overlap] = hostsTakenBy(state, ingress).flatMap(
+    (host) => foreignDomain(domainOwners(state), host, namespace) ?? [],
+  );
   if (overlap === undefined) return [];
   const text =
     `can get requests for ${overlap.domain}, which belongs to namespace ${overlap.owner}. Change its hosts, or allow ` +
-    `this with \`kubectl -n ${namespace} annotate ingress ${name} ${sharingAnnotation}=true\`.`;
+    `this with \`kubectl -n ${namespace} annotate ${ingress.kind.toLowerCase()} ${name} ${sharingAnnotation}=true\`.`;
   return [problemOf(ingress, 'DomainShared', text)];
+}
+
+/** The hosts whose requests it can get. An empty one stands for all. */
+function hostsTakenBy(state: State, ingress: KubeObject): readonly string[] {
+  const routes = routesOf(ingress);
+  const named = hostsOf(ingress).filter((host) => !host.startsWith('*') || routes.some((route) => route.host === host));
+  // Traefik ranks rules by their length, so without a host only one for `/` is sure to come last.
+  const isRanked = ['priority', 'pathmatcher'].some((option) => traefikOption(ingress, `router.${option}`).length > 0);
+  const hostless = routes.filter(({ host }) => host === '');
+  if (hostless.some(({ path, pathType }) => isRanked || path.length > 1 || pathType === 'Conditional'))
+    return [...named, ''];
+  const wildcards = isGatewayRoute(ingress) ? named.filter((host) => host.startsWith('*')) : [];
+  const owned = wildcards.length === 0 ? [] : [...domainOwners(state).keys()];
+  return [...named, ...owned.filter((host) => wildcards.some((wildcard) => coversHost(wildcard, host)))];
 }

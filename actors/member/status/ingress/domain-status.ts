@@ -18,9 +18,12 @@ import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
 import { pageErrorOf, pageOf } from '../../../../cluster/state/ingress/pages.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import { hasOptions } from '../../../../cluster/objects/network/site.ts';
+import { tlsSecretAnnotation } from '../../../../cluster/objects/network/gateway.ts';
+import { isGatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
 import { siteOptionsOf } from '../../../core/site-options.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import type { CertificateStatus } from '../../../peer/status.ts';
+import { routeFaultOf } from './route-faults.ts';
 
 export interface JudgedDomain extends DomainStatus {
   /** What makes it fail or wait. Each has its own kind of problem. */
@@ -78,9 +81,11 @@ function pageFailure(
   };
 }
 
-/** Why a route answers everyone with 503, if one does because its options can't be read. */
-function closureOf(state: State, { routes }: Domain): string | undefined {
-  for (const { ingress, path } of routes) {
+/** Why a route answers everyone with an error, if its options can't be read or Traefik can't follow it. */
+function closureOf(state: State, domain: Domain): string | undefined {
+  const fault = routeFaultOf(state, domain);
+  if (fault !== undefined) return fault;
+  for (const { ingress, path } of domain.routes) {
     const options = hasOptions(ingress) ? siteOptionsOf(state, ingress) : [];
     if (typeof options === 'string')
       return `Its path ${path || '/'} is closed, because ${options}. Deploy the project again.`;
@@ -99,7 +104,7 @@ function verdict(
   }
   const closure = closureOf(state, domain);
   if (closure !== undefined) return { state: 'Failing', cause: 'route', message: closure };
-  for (const route of domain.routes) {
+  for (const route of domain.routes.filter(({ isInProxy }) => !isInProxy)) {
     const backend = backendOf(state, route.ingress.metadata.namespace ?? '', route);
     if (typeof backend !== 'string' && hasReadyEndpoint(state, backend, route)) continue;
     const why = typeof backend === 'string' ? backend : `the Service ${route.service} has no ready endpoint`;
@@ -119,7 +124,8 @@ function verdict(
         ? { state: 'Waiting', cause: 'order', message: 'Its certificate is being ordered.' }
         : { state: 'Failing', cause: 'order', message: `It has no certificate. ${obstacle}` };
     }
-    const message = `Its Secret ${domain.secrets[0]?.split('/').at(-1)} does not exist. Create it, or correct spec.tls.`;
+    const place = domain.routes.every(({ ingress }) => isGatewayRoute(ingress)) ? tlsSecretAnnotation : 'spec.tls';
+    const message = `Its Secret ${domain.secrets[0]?.split('/').at(-1)} does not exist. Create it, or correct ${place}.`;
     return { state: 'Failing', cause: 'secret', message };
   }
   if (isCurrent) return { state: 'Serving', message: '' };

@@ -7,6 +7,7 @@ import { attempt } from '../../../core/supervisor.ts';
 import type { CertificateStatus, Problem } from '../../../peer/status.ts';
 import { domainProblems } from './domain-problems.ts';
 import { foreignGuardProblems } from './foreign-guard-problems.ts';
+import { unservedRouteProblems } from './gateway-problems.ts';
 import { domainStatuses } from './domain-status.ts';
 import { ipv6Problems, strayRecord } from './ipv6-problems.ts';
 import { withRecords, zoneProblems } from './zone-status.ts';
@@ -49,6 +50,7 @@ export function frontDoorStatus(
     problems: [
       ...from('domain problems', () => domainProblems(state, unexplained, nowWallMs)),
       ...from('guard problems', () => foreignGuardProblems(state)),
+      ...from('route problems', () => unservedRouteProblems(state, nowWallMs)),
       ...from('IPv6 problems', () => ipv6Problems(state, domains, nowWallMs)),
       ...from('zone problems', () => zoneProblems(state, nowWallMs)),
     ],

@@ -1,8 +1,11 @@
 // The problems of a Traefik that has more waiting visitors than it can hold.
 
 import { isReadyNode } from '../../../../cluster/objects/conditions.ts';
+import { parentsOf } from '../../../../cluster/objects/network/gateway.ts';
+import { isGatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
+import type { GatewayRoute } from '../../../../cluster/objects/network/gateway-route.ts';
 import { ingressLoadOf } from '../../../../cluster/objects/network/ingress-load.ts';
-import { proxyBackendName, routesOf, traefikOption } from '../../../../cluster/objects/network/ingress.ts';
+import { proxyBackendName, proxyName, routesOf, traefikOption } from '../../../../cluster/objects/network/ingress.ts';
 import { hasGuard, middlewarePrefix } from '../../../../cluster/objects/network/site.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
@@ -36,10 +39,14 @@ function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Prob
   if (fullBackends.size === 0) return [];
   const sites = new Map<string, FullSite>();
   for (const ingress of servedIngresses(state).filter(hasOnlyShoalsMiddlewares)) {
-    const { namespace = '' } = ingress.metadata;
-    for (const { host, service, port } of routesOf(ingress)) {
+    const isFullRoute = isGatewayRoute(ingress) && counterNamesOf(ingress).some((name) => fullBackends.has(name));
+    for (const { host, service, port, serviceNamespace, isInProxy } of routesOf(ingress)) {
+      const namespace = serviceNamespace ?? ingress.metadata.namespace ?? '';
       const subject = `service/${namespace}/${service}`;
-      if (!fullBackends.has(proxyBackendName(namespace, service, port))) continue;
+      const isFull = isGatewayRoute(ingress)
+        ? isFullRoute
+        : fullBackends.has(proxyBackendName(namespace, service, port));
+      if (!isFull || isInProxy) continue;
       const site = sites.get(subject) ?? { namespace, service, hosts: new Set() };
       sites.set(subject, site);
       site.hosts.add(host || 'a site');
@@ -47,6 +54,11 @@ function fullSiteProblems(state: State, fullBackends: ReadonlySet<string>): Prob
   }
   return [...sites].map(([subject, site]) => fullSiteProblem(subject, site));
 }
+
+const counterNamesOf = ({ metadata, source }: GatewayRoute): string[] =>
+  parentsOf(source).map(({ gatewayId }) =>
+    proxyName(`httproute-${metadata.namespace}-${metadata.name}-gw-${gatewayId}`),
+  );
 
 /** Traefik's counters are read by backend, so any of the service's hosts may be the one that was full. */
 function fullSiteProblem(subject: string, { namespace, service, hosts }: FullSite): Problem {

@@ -4,7 +4,7 @@
 // which members it can't reach, and which fenced pods can't have had their leases renewed.
 
 import { isReady } from '../../../../cluster/objects/conditions.ts';
-import { at, fieldsOf, numberAt } from '../../../../cluster/objects/fields.ts';
+import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import { claimNamesOf } from '../../../../cluster/objects/kinds/storage.ts';
 import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
@@ -14,7 +14,7 @@ import { fenceLeaseKey } from '../../../../cluster/objects/records/nodes/fencing
 import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import { matchesLabels } from '../../../../cluster/objects/selector.ts';
 import type { Labels } from '../../../../cluster/objects/selector.ts';
-import type { Deployment, KubeObject, Lease, Pod, Service } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Lease, Pod, Service } from '../../../../cluster/objects/types.ts';
 import { backendOf, domainsIn, hasReadyEndpoint } from '../../../../cluster/state/ingress/domains.ts';
 import type { Domain } from '../../../../cluster/state/ingress/domains.ts';
 import { readyProxies } from '../../../../cluster/state/ingress/ingress.ts';
@@ -24,6 +24,8 @@ import { allVolumeHealth } from '../../../../cluster/state/volumes/replicated-vo
 import type { State } from '../../../../cluster/state/state.ts';
 import { groupedTasks } from '../../../../cluster/state/backups/volume-tasks.ts';
 import type { PeerStatus } from '../../../peer/status.ts';
+import { wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
+import { serverWorkloadsIn } from '../../../../cluster/state/projects/servers.ts';
 
 interface Knowledge {
   readonly state: State;
@@ -99,7 +101,8 @@ function outageOf(known: Knowledge, domain: DomainStatus, hasProxy: boolean): 'd
 }
 
 function routeHealth(known: Knowledge, route: Domain['routes'][number]): RouteHealth {
-  const { namespace = '' } = route.ingress.metadata;
+  if (route.isInProxy) return 'serving';
+  const namespace = route.serviceNamespace ?? route.ingress.metadata.namespace ?? '';
   const service = backendOf(known.state, namespace, route);
   if (typeof service === 'string') return 'failing';
   if (!hasReadyEndpoint(known.state, service, route)) return isStopped(known.state, service) ? 'stopped' : 'failing';
@@ -116,10 +119,10 @@ function routeHealth(known: Knowledge, route: Domain['routes'][number]): RouteHe
 function isStopped(state: State, { metadata, spec }: Service): boolean {
   if (groupedTasks(state).some(({ claim }) => claim.namespace === metadata.namespace)) return false;
   const labelsOf = (workload: KubeObject): Labels => fieldsOf(at(workload, 'spec.template.metadata.labels')) as Labels;
-  const behind = [resources.deployments, workloads.statefulSets]
+  const behind = [resources.deployments, workloads.statefulSets, workloads.daemonSets]
     .flatMap((resource) => list(state, resource, metadata.namespace))
     .filter((workload) => spec.selector !== undefined && matchesLabels(spec.selector, labelsOf(workload)));
-  return behind.length > 0 && behind.every((workload) => numberAt(workload, 'spec.replicas') === 0);
+  return behind.length > 0 && behind.every(wantsNoPods);
 }
 
 /**
@@ -130,8 +133,8 @@ function lacksProjectService(known: Knowledge, ingress: KubeObject): boolean {
   const { namespace = '' } = ingress.metadata;
   if (composeServiceOf(ingress) === undefined) return false;
   const serves = (pod: Pod): boolean => isActive(pod) && isReady(pod) && !isGone(known, pod);
-  return list<Deployment>(known.state, resources.deployments, namespace)
-    .filter((deployment) => composeServiceOf(deployment) !== undefined && deployment.spec.replicas !== 0)
+  return serverWorkloadsIn(known.state, namespace)
+    .filter((workload) => composeServiceOf(workload) !== undefined && !wantsNoPods(workload))
     .some(({ spec }) => !podsMatching(known.state, namespace, spec.selector).some(serves));
 }
 
@@ -140,7 +143,7 @@ function lacksProjectService(known: Knowledge, ingress: KubeObject): boolean {
  * still passes its probes.
  */
 function usesStuckClaim({ state, stuckPods }: Knowledge, route: Domain['routes'][number]): boolean {
-  const { namespace = '' } = route.ingress.metadata;
+  const namespace = route.serviceNamespace ?? route.ingress.metadata.namespace ?? '';
   const stuck = stuckPods.get(namespace);
   if (stuck === undefined) return false;
   const service = backendOf(state, namespace, route);

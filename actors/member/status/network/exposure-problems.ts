@@ -1,17 +1,13 @@
 // Reports what is open to the internet, although no owner has asked for that.
 
 import { isEnded } from '../../../../cluster/objects/kinds/pod-state.ts';
-import { lansOf } from '../../../../cluster/objects/network/node-lans.ts';
-import { internalAddress } from '../../../../cluster/objects/network/node-network.ts';
+import { publicAddressOf } from '../../../../cluster/objects/network/node-exposure.ts';
 import { portsFor, publicHostAnnotation } from '../../../../cluster/objects/network/public-ports.ts';
-import { nameOfPort } from '../../../../cluster/objects/network/service-claims.ts';
-import { visitedAddress } from '../../../../cluster/objects/network/node-ipv6.ts';
-import { publicAddressAnnotation } from '../../../../cluster/objects/network/zone.ts';
 import { objectKey } from '../../../../cluster/ids.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
 import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import type { Node, Pod } from '../../../../cluster/objects/types.ts';
-import { isPublic } from '../../../../cluster/objects/values/ipv4.ts';
+import { portRunsIn, spanText } from '../../../../cluster/objects/values/port-ranges.ts';
 import { createSubset, orMalformed } from '../../../../cluster/state/grouping.ts';
 import { get } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -22,7 +18,9 @@ export const exposureProblems = (state: State): Problem[] => [...ofOldPorts(stat
 
 function ofOldPorts(state: State): Problem[] {
   return [...exposedServices(state).values()].flatMap((service) => {
-    const ports = portsFor(service, 'oldDefault').map(nameOfPort);
+    const ports = portRunsIn(portsFor(service, 'oldDefault'), ({ protocol }) => protocol).map(
+      (run) => `${spanText(run[0].port, run.length)}/${run[0].protocol ?? 'TCP'}`,
+    );
     if (ports.length === 0) return [];
     const { namespace = '', name } = service.metadata;
     const message =
@@ -55,13 +53,4 @@ function ofHostNetworks(state: State): Problem[] {
     problems.set(subject, { reason: 'PublicHostNetwork', subject, namespace, message });
   }
   return [...problems.values()];
-}
-
-function publicAddressOf(node: Node): string | null {
-  const addresses = [
-    internalAddress(node),
-    node.metadata.annotations?.[publicAddressAnnotation],
-    ...(lansOf(node) ?? []).map(({ address }) => address),
-  ];
-  return addresses.find((address) => isPublic(address ?? '')) ?? visitedAddress(node) ?? null;
 }

@@ -62,7 +62,7 @@ function* clientsIn(state: State, namespace: string): Generator<Pod> {
     // A drill's pod has no network.
     if (!isEnded(pod) && pod.metadata.annotations?.[offlineAnnotation] === undefined) yield pod;
   }
-  for (const resource of [resources.cronJobs, resources.deployments, workloads.statefulSets]) {
+  for (const resource of [resources.cronJobs, resources.deployments, workloads.statefulSets, workloads.daemonSets]) {
     for (const workload of list(state, resource, namespace)) yield podTemplateOf(workload) as Pod;
   }
 }

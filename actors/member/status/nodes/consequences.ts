@@ -8,6 +8,7 @@ import { scheduleOf } from '../../../../cluster/objects/records/projects/schedul
 import type { Pod } from '../../../../cluster/objects/types.ts';
 import { isNodeLoss } from '../../../../cluster/protocol/incidents.ts';
 import { subjectOf, workloadOf } from '../../../../cluster/state/applications/applications.ts';
+import { pinnedNodeOf } from '../../../../cluster/state/mobility.ts';
 import { list } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { volumeText } from '../../../../cluster/state/volumes/last-copies.ts';
@@ -75,12 +76,12 @@ export function affectedVolumes(state: State, nodes: ReadonlySet<string>): Cause
   return causes;
 }
 
-/** Those with a pod that is on a lost node, or that is down and needs one of these claims. */
+/** Those with a pod that is on a lost node or tied to it, or that is down and needs one of these claims. */
 function strandedWorkloads(state: State, namespace: string, lost: ReadonlySet<string>, claims: Causes): Causes {
   const causes = new Map<string, string>();
   for (const pod of list<Pod>(state, resources.pods, namespace)) {
     if (isEnded(pod)) continue;
-    const { nodeName = '' } = pod.spec;
+    const nodeName = pinnedNodeOf(pod.spec) ?? '';
     const ofClaims = isReady(pod)
       ? []
       : claimNamesOf(pod).flatMap((name) => claims.get(`claim/${namespace}/${name}`) ?? []);

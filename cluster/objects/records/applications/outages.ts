@@ -1,6 +1,6 @@
 // What pods and Nodes say about how to treat an outage.
 
-import { conditionOf, disrupted } from '../../conditions.ts';
+import { conditionOf, disrupted, nodeLostCondition } from '../../conditions.ts';
 import { at } from '../../fields.ts';
 import { controllerOf } from '../../objects.ts';
 import type { Node, Pod, PodSpec, PodTemplateSpec } from '../../types.ts';
@@ -40,6 +40,10 @@ export const evictedForTaint = (pod: Pod, nowWallMs: number): Pod =>
  */
 export const wasLostWhileReady = ({ status }: Pod): boolean =>
   conditionOf(status?.conditions, 'Ready')?.reason === 'NodeNotReady';
+
+/** Of a pod that wasn't ready when its node failed, this is known only if it belongs to a global service. */
+export const isOnLostNode = (pod: Pod): boolean =>
+  wasLostWhileReady(pod) || conditionOf(pod.status?.conditions, nodeLostCondition) !== null;
 
 /** Whether a controller would start an equivalent pod elsewhere, with nothing lost but scratch space. */
 export function isReplaceable(pod: Pod): boolean {

@@ -10,6 +10,8 @@ export interface ImageConfig {
   readonly user: string;
   readonly entrypoint: readonly string[];
   readonly command: readonly string[];
+  /** Its `NVIDIA_VISIBLE_DEVICES`, which decides what `runtime: nvidia` gives it. Release 0.11.0 noted none. */
+  readonly visibleGpus?: string;
   /** In the form of Compose's `healthcheck`. */
   readonly healthcheck?: {
     readonly test: readonly string[];
@@ -41,12 +43,16 @@ export function imageConfigOf(config: unknown): ImageConfig {
     start_period: duration('StartPeriod'),
     retries: numberAt(config, 'Healthcheck.Retries') || 0,
   };
+  const visibleGpus = listAt(config, 'Env')
+    .map((entry) => /^NVIDIA_VISIBLE_DEVICES=(.*)$/.exec(String(entry))?.[1])
+    .findLast((value) => value !== undefined);
   return {
     volumes: keys('Volumes'),
     ports: keys('ExposedPorts'),
     user: textAt(config, 'User'),
     entrypoint: listAt(config, 'Entrypoint').map(String),
     command: listAt(config, 'Cmd').map(String),
+    ...(visibleGpus !== undefined && { visibleGpus }),
     ...(test.length > 0 && { healthcheck }),
   };
 }

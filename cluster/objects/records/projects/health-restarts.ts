@@ -51,6 +51,10 @@ export function isRestartOrdered(pod: Pod): boolean {
 export const restartsWhenUnhealthy = (deployment: KubeObject): boolean =>
   at(jsonAnnotation(deployment, shoalKey('compose')), 'restartsUnhealthy') === true;
 
+/** Whether the Deployment is only the template of one of Compose's jobs, and never has pods. */
+export const isJobTemplate = (deployment: KubeObject): boolean =>
+  at(jsonAnnotation(deployment, shoalKey('compose')), 'job') !== undefined;
+
 function jsonAnnotation({ metadata }: KubeObject, key: string): unknown {
   const text = metadata.annotations?.[key];
   try {

@@ -71,6 +71,8 @@ export function strayDatabasesAmong(files: readonly string[], scratch: readonly 
 export const strayDatabasesOf = ({ status }: Pod): string[] =>
   conditionOf(status?.conditions, strayDatabaseCondition)?.message?.split('\n', pathsMax) ?? [];
 
+export const hasStrayDatabase = (pod: Pod): boolean => strayDatabasesOf(pod).length > 0;
+
 /** Says what is at risk, and which line of the compose file mends it. */
 export function strayDatabaseText(service: string, paths: readonly string[]): string {
   const [first = ''] = paths;

@@ -8,6 +8,7 @@ import { hashOf } from '../translate/context.ts';
 import { notesAnnotation, notesOf, volumesPath } from '../translate/deployed.ts';
 import { secretNamed } from '../translate/inputs.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export function withExternalsNoted(
   client: Client,
@@ -31,7 +32,7 @@ export function withExternalsNoted(
     const volumes = listAt(workload, volumesPath).filter((each) =>
       /^(guest-\d+-)?external-\d+$/.test(textAt(each, 'name')),
     );
-    if (workload.kind !== 'Deployment' || notes === undefined || volumes.length === 0) return unit;
+    if (!isServer(workload) || notes === undefined || volumes.length === 0) return unit;
     const versions = await Promise.all(volumes.map((volume) => versionOf(volume, workload.metadata.namespace)));
     const text = JSON.stringify({ ...notes, externals: Object.fromEntries(versions) });
     const annotations = { ...workload.metadata.annotations, [notesAnnotation]: text };

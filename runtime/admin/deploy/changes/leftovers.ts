@@ -2,10 +2,13 @@
 
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { findIn, isOurs, serviceOf } from '../live/installed.ts';
+import { isActive } from '../situation.ts';
+import { notesOf } from '../translate/deployed.ts';
 import { addressesTakenBy, objectsOf } from '../translate/translate.ts';
 import type { Plan } from '../translate/translate.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export interface Leftovers {
   /** What a service no longer needs, such as the Ingress of a domain that it has lost. */
@@ -31,6 +34,12 @@ export function leftoversOf(plan: Plan, installed: readonly KubeObject[], users:
   return { outdated, departed };
 }
 
+/** Whether a workload that has left the file goes without `--prune`. Nothing would ever run a job or an ended hook again. */
+export function isSpent(plan: Plan, workload: KubeObject): boolean {
+  const { job, hookOf } = notesOf(workload) ?? {};
+  return job !== undefined || (!isActive(workload) && plan.units.some(({ name }) => name === hookOf));
+}
+
 /** A schedule belongs to its release, so it goes even if its service has left the file and stays. */
 export function outdatedSchedules(
   plan: Plan,
@@ -47,13 +56,13 @@ export function outdatedSchedules(
 
 /** Of a departed service's objects, those that hold a domain or a port which the plan gives to another service. */
 export function supersededIn(plan: Plan, objects: readonly KubeObject[]): KubeObject[] {
-  const taken = objectsOf(plan).flatMap(addressesTakenBy);
-  return objects.filter((object) => addressesTakenBy(object).some((address) => taken.includes(address)));
+  const taken = new Set(objectsOf(plan).flatMap(addressesTakenBy));
+  return objects.filter((object) => addressesTakenBy(object).some((address) => taken.has(address)));
 }
 
 /** The project's claims that no Deployment or Job names, nor any of the `services`, which may be down. */
 export function unusedClaims(installed: readonly KubeObject[], services: readonly Unit[]): string[] {
-  const named = JSON.stringify([services, installed.filter(({ kind }) => kind === 'Job' || kind === 'Deployment')]);
+  const named = JSON.stringify([services, installed.filter((each) => each.kind === 'Job' || isServer(each))]);
   return installed
     .filter((object) => object.kind === 'PersistentVolumeClaim' && isOurs(object))
     .map(({ metadata }) => metadata.name)

@@ -8,6 +8,7 @@ import { readChoices, remember } from '../live/choices.ts';
 import { kinds } from '../live/installed.ts';
 import { folderOf } from './nested-claims.ts';
 import { claimsIn } from '../situation.ts';
+import type { ClusterFacts } from '../surroundings.ts';
 import { notesOf } from '../translate/deployed.ts';
 import { isPlaceholder } from '../translate/folders.ts';
 import { spelled } from '../translate/paths.ts';
@@ -21,12 +22,14 @@ export async function localEdits(
   namespace: string,
   directory: string,
   workloads: readonly unknown[],
+  known?: Pick<ClusterFacts, 'installed' | 'choices'>,
 ): Promise<string[]> {
   const mounted = workloads.flatMap(claimsIn).map(({ claim }) => claim);
   if (mounted.length === 0) return [];
-  const [{ items }, { editsSeenMs = {} }] = await Promise.all([
-    client.list<KubeObject>(kinds.claim, { namespace }),
-    readChoices(client, namespace),
+  const [items, { editsSeenMs = {} }] = await Promise.all([
+    known?.installed.filter(({ kind }) => kind === kinds.claim.kind) ??
+      client.list<KubeObject>(kinds.claim, { namespace }).then((list) => list.items),
+    known?.choices ?? readChoices(client, namespace),
   ]);
   const copied = workloads
     .flatMap((each) => Object.values(notesOf(each)?.copies ?? {}))

@@ -13,12 +13,14 @@ import type { Audience } from '../../../../cluster/objects/network/public-ports.
 import { sourceRangesOf } from '../../../../cluster/objects/network/service-annotations.ts';
 import { nameOfPort } from '../../../../cluster/objects/network/service-claims.ts';
 import type { KubeObject, Service, ServicePort } from '../../../../cluster/objects/types.ts';
+import { portRunsIn, spanText } from '../../../../cluster/objects/values/port-ranges.ts';
 import { findIn, isOurs } from '../live/installed.ts';
 import { objectName } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { isOnLoopback } from '../translate/loopback.ts';
 import type { Project } from '../translate/project.ts';
 import type { Unit } from '../translate/workload.ts';
+import { lastPortOf, portsBehind } from '../../../../cluster/objects/network/port-ranges.ts';
 
 type Objects = readonly (KubeObject | Manifest)[];
 
@@ -29,7 +31,10 @@ export const balancersIn = (objects: Objects): Service[] =>
 function audiencesIn(objects: Objects): ReadonlyMap<string, Audience> {
   return new Map(
     balancersIn(objects).flatMap((service) =>
-      (service.spec.ports ?? []).map((port) => [nameOfPort(port), audienceOf(service, port)] as const),
+      (service.spec.ports ?? []).flatMap((port) => {
+        const audience = audienceOf(service, port);
+        return portsBehind(service, nameOfPort(port)).map((name) => [name, audience] as const);
+      }),
     ),
   );
 }
@@ -50,7 +55,13 @@ export function portLines(unit: Unit, installed: Objects): { all: string[]; know
     return (service.spec.ports ?? []).map((port) => {
       const audience = ranges.length > 0 ? 'listed' : audienceOf(service, port);
       const clients = isOnHost ? "whomever its node's firewall admits" : clientsText(audience, ranges);
-      return { text: `port ${spelled(port)} admits ${clients}`, isKnown: before.get(nameOfPort(port)) === audience };
+      const lastPort = lastPortOf(service, nameOfPort(port));
+      const subject =
+        lastPort === undefined
+          ? `port ${spelled(port)} admits`
+          : `ports ${port.port}-${spelled({ ...port, port: lastPort })} admit`;
+      const isKnown = portsBehind(service, nameOfPort(port)).every((name) => before.get(name) === audience);
+      return { text: `${subject} ${clients}`, isKnown };
     });
   });
   return { all: lines.map(({ text }) => text), known: lines.filter(({ isKnown }) => isKnown).map(({ text }) => text) };
@@ -74,22 +85,31 @@ export function portRefusals({ project, units, known, level }: PortCheck): strin
   const before = audiencesIn(known);
   return Object.entries(project.services).flatMap(([name, { ports: entries = [] }]) => {
     const network = units.filter((unit) => unit.name === objectName(name)).flatMap((unit) => unit.network);
-    return balancersIn(network)
-      .flatMap((service) => portsFor(service, 'private'))
-      .flatMap((port) => {
-        const own = entries.filter(
-          ({ published = '', protocol = 'tcp', host_ip: ip = '' }) =>
-            `${Number.parseInt(published, 10)}/${protocol.toUpperCase()}` === nameOfPort(port) && !isOnLoopback(ip),
-        );
-        const entry = `${port.port}:${spelled({ ...port, port: own[0]?.target ?? port.port })}`;
-        if (before.get(nameOfPort(port)) === 'oldDefault' && !own.some(({ host_ip: ip }) => ip))
-          return (
-            `services.${name}.ports: ${spelled(port)} has been open to everyone, which is no longer the default; ` +
-            `write "0.0.0.0:${entry}" to keep that, or any private address, as in "10.0.0.1:${entry}", for private networks only`
-          );
-        if (levelSupports(level, 'private-ports')) return [];
-        return `services.${name}.ports: to keep ${spelled(port)} private, the cluster needs ${neededLevel('private-ports')}`;
-      });
+    const closed = balancersIn(network).flatMap((service) =>
+      portsFor(service, 'private').flatMap((port) => portsBehind(service, nameOfPort(port))),
+    );
+    const byName = Map.groupBy(
+      entries.filter(({ host_ip: ip = '' }) => !isOnLoopback(ip)),
+      ({ published = '', protocol = 'tcp' }) => `${Number.parseInt(published, 10)}/${protocol.toUpperCase()}`,
+    );
+    const refused = closed.flatMap((portName) => {
+      const own = byName.get(portName) ?? [];
+      const wasOpen = before.get(portName) === 'oldDefault' && !own.some(({ host_ip: ip }) => ip);
+      if (!wasOpen && levelSupports(level, 'private-ports')) return [];
+      const port = Number.parseInt(portName, 10);
+      return { port, target: own[0]?.target ?? port, suffix: portName.endsWith('/UDP') ? '/udp' : '', wasOpen };
+    });
+    return portRunsIn(refused, ({ port, target, suffix, wasOpen }) => `${target - port} ${suffix} ${wasOpen}`).map(
+      (run) => {
+        const [{ port, target, suffix, wasOpen }] = run;
+        const span = spanText(port, run.length);
+        const entry = `${span}:${spanText(target, run.length)}${suffix}`;
+        return wasOpen
+          ? `services.${name}.ports: ${span}${suffix} has been open to everyone, which is no longer the default; ` +
+              `write "0.0.0.0:${entry}" to keep that, or any private address, as in "10.0.0.1:${entry}", for private networks only`
+          : `services.${name}.ports: to keep ${span}${suffix} private, the cluster needs ${neededLevel('private-ports')}`;
+      },
+    );
   });
 }
 
@@ -100,9 +120,11 @@ export function portRefusals({ project, units, known, level }: PortCheck): strin
 export function narrowedTo(present: Objects, service: Service): Service {
   const now = audiencesIn(present);
   const nowOf = (port: ServicePort): Audience | undefined => now.get(nameOfPort(port));
+  const isPartlyPrivate = (port: ServicePort): boolean =>
+    portsBehind(service, nameOfPort(port)).some((name) => now.get(name) === 'private');
   const old = portsFor(service, 'oldDefault');
   const open = [
-    ...portsFor(service, 'public').filter((port) => nowOf(port) !== 'private'),
+    ...portsFor(service, 'public').filter((port) => !isPartlyPrivate(port)),
     ...old.filter((port) => nowOf(port) === 'public'),
   ];
   const stillOld = old.filter((port) => nowOf(port) === 'oldDefault');

@@ -7,6 +7,7 @@ import { isActive, liveOf } from '../situation.ts';
 import type { Situation } from '../situation.ts';
 import { notesOf } from '../translate/deployed.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export interface Follower {
   readonly workload: string;
@@ -36,7 +37,7 @@ export function followersOf(situation: Situation, wasUnfinished: boolean): Follo
   const updated = plan.units.filter(isUpdated).map(({ name }) => name);
   return whole.units.flatMap((unit) => {
     const { workload, after } = unit;
-    if (workload.kind !== 'Deployment' || !isActive(liveOf(situation, workload))) return [];
+    if (!isServer(workload) || !isActive(liveOf(situation, workload))) return [];
     if (restarting.has(workload.metadata.name)) return [];
     const cause = after.find(({ name, restarts }) => restarts && updated.includes(name));
     if (cause === undefined) return [];

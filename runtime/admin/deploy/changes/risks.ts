@@ -30,6 +30,7 @@ import {
   writtenBy,
 } from '../situation.ts';
 import type { Situation, Workload } from '../situation.ts';
+import { isDaemonSet } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export function secondWriters(situation: Situation, { workload }: Unit): string[] {
   const taken = takenBy(situation, workload);
@@ -79,6 +80,8 @@ function tiedNodeOf(workload: Workload): string {
   return listAt(tie, 'values').join();
 }
 
+const isEverywhere = (workload: Workload): boolean => isDaemonSet(workload) && tiedNodeOf(workload) === '';
+
 export function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]): string[] {
   const { plan, installed, before, prune } = situation;
   const live = workloadsIn(installed),
@@ -89,7 +92,7 @@ export function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]
       .filter(({ claim }) => isNew(situation, claim));
   const isStillSeen = (old: DataMount, owner: Workload): boolean =>
     after
-      .filter((each) => old.claim !== '' || tiedNodeOf(each) === tiedNodeOf(owner))
+      .filter((each) => old.claim !== '' || tiedNodeOf(each) === tiedNodeOf(owner) || isEverywhere(each))
       .flatMap(dataMountsOf)
       .some(
         ({ claim, hostPath, subPath }) =>
@@ -106,7 +109,7 @@ export function dataLeftBehind(situation: Situation, gone: readonly KubeObject[]
       .filter((old) => (old.claim === '' ? old.isWritten : !isNew(situation, old.claim)))
       .filter((old) => !isStillSeen(old, workload) && (!hasLeft || isReplaced(old)))
       .map(({ claim, hostPath, target }) => {
-        const what = claim === '' ? `${hostPath} on ${tiedNodeOf(workload)}` : `the volume ${claim}`;
+        const what = claim === '' ? `${hostPath} on ${tiedNodeOf(workload) || 'its nodes'}` : `the volume ${claim}`;
         return `${what}, which ${workload.metadata.name} has at ${target}, would be left behind with its data`;
       });
   });

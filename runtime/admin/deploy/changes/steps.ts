@@ -1,6 +1,6 @@
 // Says what a plan does to a service, and which data the service will see.
 
-import { at, textAt, textsAt } from '../../../../cluster/objects/fields.ts';
+import { at, textAt, textsAt, fieldsOf } from '../../../../cluster/objects/fields.ts';
 import { autoGrowAnnotation, replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { hostsOf, routesOf } from '../../../../cluster/objects/network/ingress.ts';
@@ -18,7 +18,7 @@ import { sharedAddressesOf } from './shared-addresses.ts';
 import type { Unit } from '../translate/workload.ts';
 import { canGrow, claimOf, claimsIn, growsMounted, isShort, isStillRunning, liveOf } from '../situation.ts';
 import type { Situation, Workload } from '../situation.ts';
-import { stoppedReplicasOf } from '../live/stop.ts';
+import { stoppedReplicasOf, podsOf } from '../live/stop.ts';
 import { variableLines } from '../variables/differences.ts';
 import {
   guardsOf,
@@ -31,6 +31,9 @@ import {
 } from '../../../../cluster/objects/network/site.ts';
 import { takesConnections } from '../../../../cluster/state/projects/handovers.ts';
 import { boundaryOf } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { isDaemonSet, isServer, wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
+import { stoppedForHook } from './hook-runs.ts';
+import { swarmTaskAnnotation } from '../../../../cluster/objects/records/projects/swarm-templates.ts';
 
 export interface Step {
   readonly workload: string;
@@ -48,12 +51,16 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     { name } = workload.metadata;
   const inContainer = situation.inContainers.filter((each) => each.workload === name && each.mayHoldData);
   const isOld = live !== undefined && workload.kind === 'Deployment' && notesOf(workload) === undefined;
+  const isSettledHook = workload.kind === 'Job' && findIn(situation.unchanged ?? [], workload) !== undefined;
   const ports = portLines(unit, situation.installed);
   const details = [
     ...dataMountsOf(workload).flatMap((mount) => mountLines(situation, mount)),
     ...variableLines(situation, unit),
     ...changedExternals(workload, live).map((each) => `it gets the new content of ${each}`),
     ...ports.all,
+    ...hostNetworkLines(situation, unit),
+    ...templateLines(workload, live),
+    ...(isSettledHook ? [] : hookLines(situation, workload)),
     ...domainLines(situation, name, network),
     ...pathLines(situation, unit),
     ...siteLines(situation, network),
@@ -66,7 +73,9 @@ export function stepOf(situation: Situation, unit: Unit, stopping: ReadonlySet<K
     ...(isOld ? inContainer.map(({ path }) => `${path}: only in its container, so a restart would empty it`) : []),
     ...(isOld ? ['its pods are as release 0.4.0 makes them, until it changes or you pass --force-recreate'] : []),
   ];
-  const action = actionOf(workload, live, situation.restarting.has(name), live !== undefined && stopping.has(live));
+  const action = isSettledHook
+    ? null
+    : actionOf(workload, live, situation.restarting.has(name), live !== undefined && stopping.has(live));
   const previous =
     live ??
     findIn(
@@ -95,6 +104,13 @@ function isKnown({ plan, installed }: Situation, mount: DataMount, live: KubeObj
 
 function actionOf(workload: Manifest, live: KubeObject | undefined, restarts: boolean, stops: boolean): string | null {
   if (workload.kind === 'Job') return isStillRunning(workload, live) ? 'is still running' : 'runs';
+  if (isDaemonSet(workload)) return daemonActionOf(live, restarts || stops);
+  if (notesOf(workload)?.job === undefined) return replicasActionOf(workload, live, restarts || stops);
+  if (live === undefined) return 'is a job, and is not run now';
+  return restarts ? 'is updated for its next run' : null;
+}
+
+function replicasActionOf(workload: Manifest, live: KubeObject | undefined, restarts: boolean): string | null {
   const had = at(live, 'spec.replicas'),
     wanted = at(workload, 'spec.replicas') ?? had;
   if (live === undefined) return wanted === 0 ? 'has no replicas' : 'starts';
@@ -102,7 +118,34 @@ function actionOf(workload: Manifest, live: KubeObject | undefined, restarts: bo
   if (isStopped && at(workload, 'spec.replicas') !== 0) return 'starts again';
   if (wanted === 0) return had === 0 ? 'has no replicas' : 'stops';
   const scaling = wanted === had ? [] : [`goes from ${had} to ${wanted} ${wanted === 1 ? 'replica' : 'replicas'}`];
-  return [...(restarts || stops ? ['restarts'] : []), ...scaling].join(' and ') || null;
+  return [...(restarts ? ['restarts'] : []), ...scaling].join(' and ') || null;
+}
+
+function daemonActionOf(live: KubeObject | undefined, restarts: boolean): string | null {
+  if (live === undefined) return 'starts on every node';
+  if (wantsNoPods(live)) return 'starts again';
+  return restarts ? 'restarts' : null;
+}
+
+/** Such a service binds its ports itself, so no load balancer knows them unless the file lists them. */
+function hostNetworkLines({ pods }: Situation, { workload, node }: Unit): string[] {
+  if (!isServer(workload) || at(workload, 'spec.template.spec.hostNetwork') !== true) return [];
+  const uses = "it uses the host's network, so it answers at";
+  if (isDaemonSet(workload)) return [`${uses} each node's own address`];
+  const running = podsOf(workload, pods).filter(takesConnections);
+  const now = running.map(({ spec, status }) => `${spec.nodeName} (${status?.hostIP})`).sort();
+  const place = node ?? `whichever node runs it${now.length > 0 ? `, now ${now.join(' and ')}` : ''}`;
+  return [`${uses} the address of ${place}; other nodes and the virtual IP pass on only what is under \`ports\``];
+}
+
+const hookLines = ({ installed }: Situation, workload: Manifest): string[] =>
+  stoppedForHook(workload, installed).map(({ metadata }) => `${metadata.name} stops first, as under Compose`);
+
+/** Compose and release 0.11.0 passed these on as text, so say when that changes. */
+function templateLines(workload: Manifest, live: KubeObject | undefined): string[] {
+  const hasTemplates = (each: unknown): boolean =>
+    swarmTaskAnnotation in fieldsOf(at(each, 'spec.template.metadata.annotations'));
+  return hasTemplates(workload) && !hasTemplates(live) ? ["its node fills in Swarm's templates"] : [];
 }
 
 function guestLines(workload: Manifest, live: KubeObject | undefined): string[] {
@@ -215,10 +258,12 @@ function scheduleLines({ before }: Situation, { workload, schedules = [] }: Unit
   return [
     ...schedules
       .filter((schedule) => !old.some((each) => sameContent(each, schedule)))
-      .map(({ name, cron, timeZone = 'UTC' }) => `it runs ${name} at ${cron} (${timeZone})`),
+      .map(
+        ({ name, cron, command, timeZone = 'UTC' }) => `it runs ${command ? `${name} ` : ''}at ${cron} (${timeZone})`,
+      ),
     ...old
       .filter(({ name }) => !schedules.some((each) => each.name === name))
-      .map(({ name }) => `it no longer runs ${name}`),
+      .map(({ name, cron, command }) => `it no longer runs ${command ? name : `at ${cron}`}`),
   ];
 }
 

@@ -1,6 +1,6 @@
 // Finds a project's compose files as Compose does, and makes edited copies for the cases in which Compose refuses them.
 
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, relative, resolve, sep } from 'node:path';
 import { isNode, isPair, isScalar, parseAllDocuments, visit } from 'yaml';
@@ -39,6 +39,35 @@ export async function directoryOf(flags: ComposeFlags, variable: Compose['variab
   if (flags.projectDirectory !== undefined) return resolve(flags.projectDirectory);
   const [first = resolve(sep)] = await filesOf(flags, variable);
   return dirname(first);
+}
+
+/** False only if no file gives a volume `x-shoal`, or includes other files. */
+export function mayExtendVolumes(files: readonly string[]): boolean {
+  function mayExtend(file: string): boolean {
+    const text = regularFileText(file);
+    if (text === null) return true;
+    if (!/x-shoal|include/.test(text)) return false;
+    return parseAllDocuments(text, { merge: true, uniqueKeys: false, logLevel: 'silent' }).some((document) => {
+      if (document.errors.length > 0) return true;
+      const { include, volumes } = fieldsOf(document.toJS());
+      return include !== undefined || JSON.stringify(volumes ?? {}).includes('x-shoal');
+    });
+  }
+  try {
+    return files.length === 0 || files.some(mayExtend);
+  } catch {
+    // Compose knows better what the file means.
+    return true;
+  }
+}
+
+/** Null for what can't be read, and for a pipe, whose text belongs to Compose. */
+export function regularFileText(path: string): string | null {
+  try {
+    return statSync(path).isFile() ? readFileSync(path, 'utf8') : null;
+  } catch {
+    return null;
+  }
 }
 
 /** A path as every deployer spells it, wherever the project's folder is. */

@@ -4,17 +4,20 @@ import { spawn } from 'node:child_process';
 import type { SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { isAbsolute } from 'node:path';
-import { textAt } from '../../../../cluster/objects/fields.ts';
+import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
 import { computer } from '../../../client/computer.ts';
+import type { Computer } from '../../../client/computer.ts';
 import type { ProgramResult } from '../../../host/run-program.ts';
 import { buildInputOf } from './build-input.ts';
-import { directoryOf, filesOf, withCopies, withoutChecks } from './compose-files.ts';
+import { directoryOf, filesOf, mayExtendVolumes, regularFileText, withCopies, withoutChecks } from './compose-files.ts';
 import type { Copies } from './compose-files.ts';
-import { parseConfig } from './config-text.ts';
+import { parseConfig, withoutNeedlessWarnings } from './config-text.ts';
 import { succeed } from '../succeed.ts';
 import type { Project } from '../translate/project.ts';
 import { blankVariablesIn, envFilesOf, probeName, probeVariables, withValuesOver } from './env-files.ts';
 import type { Values } from '../translate/interpolation.ts';
+import { withDerivedServices, withJobFilesRead, withJobsAsServices } from '../translate/derived-services.ts';
+import { isJob } from '../translate/project.ts';
 
 export interface ComposeFlags {
   readonly file?: readonly string[];
@@ -86,6 +89,8 @@ export interface Given {
   readonly directory: string;
   /** Compose reads these in place of the files. */
   readonly copies?: Copies | undefined;
+  /** The files before variables are filled in, if Compose has printed them already. */
+  readonly templates?: unknown;
 }
 
 interface Runner {
@@ -135,14 +140,17 @@ async function openRunner(flags: ComposeFlags, given?: Given, copies = given?.co
     answers.set(args.join(), answer);
     return answer;
   }
-  async function parsed(...args: string[]): Promise<Project> {
-    const { output } = await run(...args);
-    return parseConfig(output, async () => (await run(...args, '--format=json')).output);
-  }
+  // Compose prints each port of a range, so one parse can take seconds.
+  const projects = new Map<string, Promise<Project>>();
+  const parsed = (...args: string[]): Promise<Project> =>
+    projects.getOrInsertComputed(args.join(), async () => {
+      const { output } = await run(...args);
+      return withDerivedServices(await parseConfig(output, async () => (await run(...args, '--format=json')).output));
+    });
   let hasWarned = false;
   async function readActive(): Promise<Project> {
     const { errors } = await run('config');
-    if (!hasWarned) computer().process.stderr.write(errors);
+    if (!hasWarned) computer().process.stderr.write(withoutNeedlessWarnings(errors));
     hasWarned = true;
     return parsed('config');
   }
@@ -161,6 +169,7 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
   async function variable(name: string): Promise<string | undefined> {
     if (given !== undefined && Object.hasOwn(given.values, name)) return given.values[name];
     if (name in process.env) return process.env[name];
+    if (toolSettings.includes(name) && !(await mayBeInEnvFile(flags, name))) return undefined;
     // A value may have several lines, and the variables are sorted by name.
     const entries = (await run('config', '--environment')).output
       .replace(/\n$/, '')
@@ -187,17 +196,36 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
       ...process.env,
       ...env,
     };
-    if (platforms.length <= 1 && given === undefined)
+    // Compose builds a job only to run it.
+    const hasJobs = (await allJobs()).some((name) => services.includes(name));
+    if (platforms.length <= 1 && given === undefined && !hasJobs)
       return exitCodeOf([...optionsOf(flags), ...words], { env: withPlatform, stdio: ['ignore', out, 2] });
     const active = await parsed('config');
     const profiles = services.every((name) => Object.hasOwn(active.services, name)) ? [] : ['--profile=*'];
     const project = JSON.parse((await run(...profiles, 'config', '--format=json')).output) as Project;
-    const input = buildInputOf(project, platforms, given?.values ?? {});
-    const others = optionsOf(flags).filter((option) => !/^--(file|project-directory)=/.test(option));
-    const fromInput = [...others, '--file=-', `--project-directory=${directory}`, ...words];
+    const input = buildInputOf(withJobsAsServices(project), platforms, given?.values ?? {});
+    const fromInput = [...withInputAsFile(optionsOf(flags)), ...words];
     return exitCodeOf(fromInput, { env: { ...withPlatform, ...input.env }, stdio: ['pipe', out, 2] }, input.file);
   }
-  let printed: Promise<unknown> | undefined;
+  async function allJobs(): Promise<string[]> {
+    const { services } = (await templates().catch(() => parsed('config'))) as Project;
+    return Object.keys(services).filter((name) => isJob(services[name]));
+  }
+  const withInputAsFile = (options: readonly string[]): string[] => [
+    ...options.filter((option) => !/^--(file|project-directory)=/.test(option)),
+    '--file=-',
+    `--project-directory=${directory}`,
+  ];
+  async function printInput(file: object): Promise<Project> {
+    const input = [JSON.stringify(file).replaceAll('$', '$$$$')];
+    const print = (...more: string[]): Promise<string> =>
+      withOptions(
+        async (options) =>
+          (await succeed([...program, ...withInputAsFile(options), 'config', ...more], { env, input })).output,
+      );
+    return parseConfig(await print(), () => print('--format=json'));
+  }
+  let printed = given?.templates === undefined ? undefined : Promise.resolve<unknown>(given.templates);
   async function printTemplates(): Promise<unknown> {
     try {
       return await templatesFrom(run);
@@ -222,6 +250,19 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
     variable(name).catch(async () => (await probe([name], process.cwd()))[name]);
   const files = async (): Promise<readonly string[]> => given?.copies?.files ?? filesOf(flags, setting);
   const directory = given?.directory ?? (await directoryOf(flags, setting));
+  let unusedVolumes: Promise<Project | null> | undefined;
+  /** Compose normally omits unused volumes. One may exist only to set the size of the claim for a mounted folder. */
+  async function readWithUnusedVolumes(): Promise<Project | null> {
+    return mayExtendVolumes(await files()) ? parsed('--all-resources', 'config').catch(() => null) : null;
+  }
+  async function allServices(): Promise<string[]> {
+    const file = await printed?.catch(() => undefined);
+    if (file !== undefined && at(file, 'include') === undefined) return Object.keys(fieldsOf(at(file, 'services')));
+    const listed = (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean);
+    // Compose lists neither hooks nor jobs. Profiles may exclude each other, and then only the active ones are known.
+    const all = await parsed('--profile=*', 'config').catch(() => parsed('config').catch(() => null));
+    return [...new Set([...listed, ...Object.keys(all?.services ?? {})])];
+  }
   return {
     pass: ([command = '', ...args]) =>
       command === 'build'
@@ -233,21 +274,22 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
     async read(profiles) {
       const [project, all] = await Promise.all([
         profiles === 'all' ? parsed('--profile=*', 'config') : readActive(),
-        // Read the unused volumes too, which Compose normally omits. Such a volume may exist only to set the size of
-        // the claim for a mounted folder.
-        parsed('--all-resources', 'config').catch(() => null),
+        (unusedVolumes ??= readWithUnusedVolumes()),
       ]);
       const settings = Object.entries(all?.volumes ?? {}).flatMap(([name, volume]) =>
         volume?.['x-shoal'] === undefined ? [] : [[name, { 'x-shoal': volume['x-shoal'] }]],
       );
-      return { ...project, volumes: { ...Object.fromEntries(settings), ...project.volumes } };
+      return {
+        ...(await withJobFilesRead(project, printInput)),
+        volumes: { ...Object.fromEntries(settings), ...project.volumes },
+      };
     },
     async absolutePaths() {
       const { services } = await parsed('--profile=*', 'config', '--no-path-resolution');
       const sources = Object.values(services).flatMap(({ volumes = [] }) => volumes.map(({ source = '' }) => source));
       return new Set(sources.filter((source) => isAbsolute(source)));
     },
-    allServices: async () => (await run('--profile=*', 'config', '--services')).output.split(/\s+/).filter(Boolean),
+    allServices,
     variable,
     valuesOf: async (names) => probe(names, directory, await projectName()),
     blankVariables,
@@ -267,12 +309,26 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
   };
 }
 
+/** Every deployment asks for these. Few users set them, and Compose gives them no value of its own. */
+const toolSettings = ['COMPOSE_FILE', 'DOCKER_DEFAULT_PLATFORM'];
+
+/** False if no env file that Compose may read even mentions the variable, which saves asking Compose. */
+async function mayBeInEnvFile(flags: ComposeFlags, name: string): Promise<boolean> {
+  const folders = [process.cwd(), await directoryOf(flags, async (each) => process.env[each])];
+  const files = folders.flatMap((folder) => envFilesOf(flags, folder));
+  // COMPOSE_FILE can lead to another folder, with an env file of its own.
+  return files.some((file) => {
+    const text = regularFileText(file);
+    return text === null || text.includes(name) || text.includes('COMPOSE_FILE');
+  });
+}
+
 async function templatesFrom(run: Runner['run']): Promise<unknown> {
   const words = ['--profile=*', 'config', '--no-interpolate', '--no-normalize', '--no-path-resolution'];
   // `parseConfig` undoes Compose's doubling of `$`, which doesn't happen here.
   const doubled = async (...more: string[]): Promise<string> =>
     (await run(...words, ...more)).output.replaceAll('$', '$$$$');
-  return parseConfig(await doubled(), () => doubled('--format=json'));
+  return withDerivedServices(await parseConfig(await doubled(), () => doubled('--format=json')));
 }
 
 /** With the services of every profile. Profiles may exclude each other, or lack their files, and then add nothing. */
@@ -283,7 +339,16 @@ export async function withAllProfiles(compose: Compose, project: Project): Promi
 
 const registryTimeoutMs = 30_000;
 
-export async function findCompose(): Promise<readonly string[]> {
+const foundCommands = new WeakMap<Computer, Promise<readonly string[]>>();
+
+/** The command that runs Compose on this computer. */
+export function findCompose(): Promise<readonly string[]> {
+  const found = foundCommands.get(computer()) ?? searchCompose();
+  foundCommands.set(computer(), found);
+  return found;
+}
+
+async function searchCompose(): Promise<readonly string[]> {
   for (const program of [['docker', 'compose'], ['docker-compose']]) {
     const found = await succeed([...program, 'version', '--short']).catch(() => null);
     if (found !== null && !/^v?1\./.test(found.output)) return program;

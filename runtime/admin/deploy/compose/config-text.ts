@@ -18,10 +18,48 @@ export async function parseConfig(yaml: string, askJson: () => Promise<string>):
     .replaceAll(/[\u2028\u2029]/g, '\n')
     // Add the indentation indicator, which Go omits from a block scalar that starts with an empty line.
     .replaceAll(/(?<=[:-] \|)(?=[+-]?\n\n)/g, '2');
-  const project: unknown = parse(unescaped(readable), { customTags: withGoNumbers, stringKeys: true });
+  const project = parseWithPorts(unescaped(readable));
   if (readable === yaml) return project as Project;
   return withTextsFrom(JSON.parse(unescaped(await askJson())), project) as Project;
 }
+
+const parseYaml = (text: string, tags: Tags = []): unknown =>
+  parse(text, { customTags: (given) => [...withGoNumbers(given), ...tags], stringKeys: true });
+
+/** Compose prints each port of a range, and the YAML parser takes seconds for thousands. So it skips the lists of ports. */
+function parseWithPorts(text: string): unknown {
+  const lists: unknown[][] = [];
+  const shortened = text.replace(/^services:\n(?:(?: .*)?\n)*/m, (services) =>
+    // Among the services, only their own keys have this indentation.
+    services.replaceAll(/^ {4}ports:\n( {6}- .*\n(?:(?: {6}.*)?\n)*)/gm, (_all, list: string) => {
+      lists.push(list.split(/^(?= {6}- )/m).map(parsePort));
+      return `    ports: !ports ${lists.length - 1}\n`;
+    }),
+  );
+  return parseYaml(shortened, [{ tag: '!ports', resolve: (index: string) => lists[Number(index)] }]);
+}
+
+const plainField = /^ {6}[- ] ([a-z_]+): (?:(\d+)|"(\d+)"|(ingress|host|tcp|udp|\d+\.\d+\.\d+\.\d+))$/;
+
+/** `text` is one item of the list. */
+function parsePort(text: string): unknown {
+  const port: Record<string, unknown> = {};
+  for (const line of text.trimEnd().split('\n')) {
+    const [, key, number, quoted, word] = plainField.exec(line) ?? [];
+    if (key === undefined) return (parseYaml(text) as unknown[])[0];
+    port[key] = quoted ?? word ?? Number(number);
+  }
+  return port;
+}
+
+/**
+ * Compose says which keys only Swarm honours. Shoal honours most of those, and names the others itself. Compose also
+ * calls `version` obsolete, which changes nothing.
+ */
+export const withoutNeedlessWarnings = (errors: string): string =>
+  errors
+    .replaceAll(/^.*level=warning.*\bSwarm (mode|scheduler|routing mesh|secret drivers?)\b.*\n?/gm, '')
+    .replaceAll(/^.*level=warning.*`version` is obsolete\b.*\n?/gm, '');
 
 /**
  * Parses only finite decimals as numbers. Go prints no others, and leaves a string such as `4821e907` unquoted because

@@ -2,7 +2,7 @@
 
 import type { Compose } from './compose.ts';
 import type { Project } from '../translate/project.ts';
-import { networkOwnerOf } from '../translate/project.ts';
+import { networkOwnerOf, hookOwnerOf } from '../translate/project.ts';
 
 export interface SelectionFlags {
   readonly services?: readonly string[];
@@ -28,7 +28,8 @@ export async function selectServices(
   const podOf = (name: string): string => networkOwnerOf(all.services[name]) ?? name;
   for (const name of services) {
     const inSamePod = Object.keys(all.services).filter((other) => podOf(other) === podOf(name));
-    for (const needed of [...(deps ? Object.keys(all.services[name]?.depends_on ?? {}) : []), ...inSamePod])
+    const hooks = Object.keys(all.services).filter((other) => hookOwnerOf(all.services[other]) === name);
+    for (const needed of [...(deps ? Object.keys(all.services[name]?.depends_on ?? {}) : []), ...inSamePod, ...hooks])
       if (has(all, needed)) services.add(needed);
   }
   const entries = Object.entries(all.services)

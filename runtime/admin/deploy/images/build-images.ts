@@ -4,18 +4,18 @@ import { at, listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import type { ImageList } from '../../../../cluster/protocol/image-store.ts';
 import { hostArchitecture } from '../../../host/architecture.ts';
 import { planBuild, planOfCompose } from './build-platforms.ts';
-import type { Builder, BuildPlan, PlacementFacts } from './build-platforms.ts';
+import type { BuildPlan, PlacementFacts } from './build-platforms.ts';
 import { succeed } from '../succeed.ts';
 import { digestOf, hasTag, multiPlatformGuide } from './image-decisions.ts';
 import type { Shortfall } from './image-decisions.ts';
 import { inspectLocal } from './local-images.ts';
-import type { Request } from '../request.ts';
+import type { Builder, Request } from '../request.ts';
 import { imageIn, notesOf } from '../translate/deployed.ts';
 import { kubernetesArchitecture } from '../translate/placement.ts';
 import { imageNameOf } from '../translate/project.ts';
 
 export interface BuildJob {
-  readonly request: Pick<Request, 'compose' | 'project' | 'push' | 'recreate' | 'step'>;
+  readonly request: Pick<Request, 'builder' | 'compose' | 'project' | 'push' | 'recreate' | 'step'>;
   /** Further arguments for `docker compose build`. */
   readonly options: readonly string[];
   readonly placement: PlacementFacts;
@@ -27,7 +27,7 @@ export interface BuildJob {
 /** Builds the services' images. Returns a shortfall for each tag that may have one. */
 export async function buildImages(job: BuildJob, services: readonly string[]): Promise<Map<string, Shortfall>> {
   const { compose, project, step } = job.request;
-  const builder = await askBuilder();
+  const builder = await (job.request.builder ?? askBuilder());
   const planned = await Promise.all(services.map(async (name) => ({ name, plan: await planOf(job, builder, name) })));
   const shortfalls = new Map<string, Shortfall>();
 
@@ -99,7 +99,7 @@ async function isDeployed(job: BuildJob, tag: string): Promise<boolean> {
 }
 
 /** Docker may run on another machine, or in a virtual one. If it doesn't answer, the build says why. */
-async function askBuilder(): Promise<Builder> {
+export async function askBuilder(): Promise<Builder> {
   const info = await succeed(['docker', 'info', '--format', '{{json .}}'])
     .then(({ output }) => JSON.parse(output) as unknown)
     .catch(() => null);

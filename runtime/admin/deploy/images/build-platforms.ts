@@ -3,12 +3,14 @@
 
 import { whyNeverRuns } from '../../../../actors/agents/pod/node-fit.ts';
 import { at } from '../../../../cluster/objects/fields.ts';
-import { claimNamesOf, localProvisioner, selectedNodeAnnotation } from '../../../../cluster/objects/kinds/storage.ts';
+import { claimNamesOf } from '../../../../cluster/objects/kinds/storage.ts';
 import { memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import { composeServiceOf } from '../../../../cluster/objects/records/projects/project-runs.ts';
 import { isWitnessNode } from '../../../../cluster/objects/records/nodes/witness.ts';
-import type { KubeObject, Node, Pod, PodSpec } from '../../../../cluster/objects/types.ts';
+import type { KubeObject, Node, Pod, PodTemplateSpec } from '../../../../cluster/objects/types.ts';
+import { homeOf } from '../live/installed.ts';
 import { mayRun } from '../live/stop.ts';
+import type { Builder } from '../request.ts';
 import { objectName } from '../translate/context.ts';
 import { claimsNamedBy } from '../translate/deployed.ts';
 import { runsIn } from '../translate/workload.ts';
@@ -21,13 +23,6 @@ export interface PlacementFacts {
   readonly units: readonly Unit[];
   readonly installed: readonly KubeObject[];
   readonly pods: readonly Pod[];
-}
-
-/** What the user's Docker can build. */
-export interface Builder {
-  readonly architecture: string;
-  /** It can keep an image that has several architectures. */
-  readonly keepsSeveral: boolean;
 }
 
 /** Each list of architectures is sorted. */
@@ -100,22 +95,15 @@ export function nodesFor(service: string, { nodes, units, installed }: Placement
     const together = units.filter(
       (other) => other === unit || claimsNamedBy(other.workload).some((claim) => claims.includes(claim)),
     );
-    const specs = together.map(({ workload }) => at(workload, 'spec.template.spec') as PodSpec);
+    const templates = together.map(({ workload }) => at(workload, 'spec.template') as PodTemplateSpec);
     const homes = installed.flatMap((each) => (claims.includes(each.metadata.name) ? homeOf(each) : []));
     return servers.filter(
       (node) =>
         homes.every((home) => home === node.metadata.name) &&
-        specs.every((spec) => whyNeverRuns({ spec }, node) === null),
+        templates.every((template) => whyNeverRuns(template, node) === null),
     );
   });
   return [...new Set(nodesOfUnits)];
-}
-
-/** The node of a local claim, which can't follow its pod. */
-function homeOf({ metadata: { annotations = {} } }: KubeObject): string[] {
-  const node = annotations[selectedNodeAnnotation];
-  const isLocal = annotations['volume.kubernetes.io/storage-provisioner'] === localProvisioner;
-  return isLocal && node !== undefined ? [node] : [];
 }
 
 /** The nodes on which other services use this one's volumes. Its next pod can start only there. */

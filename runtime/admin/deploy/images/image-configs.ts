@@ -11,6 +11,7 @@ import type { ClusterFacts } from '../surroundings.ts';
 import type { Manifest } from '../translate/context.ts';
 import { imageIn, notesOf, viewsOf } from '../translate/deployed.ts';
 import type { KnownConfig } from '../translate/deployed.ts';
+import { runsOnGpu } from '../translate/gpus.ts';
 
 export interface ReadImage {
   /** Pinned, if a node has reported its digest. */
@@ -40,7 +41,9 @@ export function createImageReader(client: Client, facts: ClusterFacts, options: 
     if (parseImageName(image)?.repository.startsWith('shoal.dev/') !== false) return { image };
     const pull = options.pull && digest === undefined;
     const noted = live.map((each) => imageIn(each) === image && notesOf(each)?.config).find(Boolean);
-    if (noted && !pull) return { image, config: noted };
+    // Release 0.11.0 didn't note what `runtime: nvidia` needs to know.
+    const gainsGpu = runsOnGpu(workload) && !live.some((each) => imageIn(each) === image && runsOnGpu(each));
+    if (noted && !pull && !(gainsGpu && noted.visibleGpus === undefined)) return { image, config: noted };
     const local = await inspectLocal(name),
       isHere = local?.digests.includes(digest ?? '') === true,
       isRunning = live.some((each) => imageIn(each) === image);

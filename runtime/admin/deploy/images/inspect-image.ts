@@ -17,6 +17,7 @@ import { podsOf } from '../live/stop.ts';
 import { manager } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { containerIn } from '../translate/deployed.ts';
+import { gpuPlacementOf, limitsWithoutGpu } from '../translate/gpus.ts';
 import { hostnameLabel } from '../translate/placement.ts';
 import { patienceMs, stuckReasons } from '../live/verdict.ts';
 
@@ -89,7 +90,7 @@ function jobOf({ image, namespace, workload, node, pull, timeoutMs }: Inspection
   };
   // A quota or a policy that admits the service's pods must admit this one, which reserves nothing.
   const container = containerIn(workload),
-    resources = { limits: at(container, 'resources.limits'), requests: { cpu: '0', memory: '0' } };
+    resources = { limits: limitsWithoutGpu(workload), requests: { cpu: '0', memory: '0' } };
   const spec = {
     restartPolicy: 'Never',
     automountServiceAccountToken: false,
@@ -112,7 +113,7 @@ function jobOf({ image, namespace, workload, node, pull, timeoutMs }: Inspection
     spec: {
       activeDeadlineSeconds: Math.ceil(timeoutMs / 1000) + 1,
       ttlSecondsAfterFinished: 0,
-      template: { metadata: { annotations: { [inspectImageAnnotation]: 'true' } }, spec },
+      template: { metadata: { annotations: { ...gpuPlacementOf(workload), [inspectImageAnnotation]: 'true' } }, spec },
     },
   };
 }

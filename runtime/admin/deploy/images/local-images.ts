@@ -5,6 +5,7 @@ import { imageConfigOf } from '../../../../cluster/objects/records/images/image-
 import type { ImageConfig } from '../../../../cluster/objects/records/images/image-config.ts';
 import { parseImageName } from '../../../../cluster/objects/records/images/image-name.ts';
 import { succeed } from '../succeed.ts';
+import { tagTimeMs } from './tag-times.ts';
 
 export interface LocalImage {
   readonly id: string;
@@ -39,7 +40,7 @@ export function localImageOf(image: string, facts: unknown): LocalImage {
     digests: isInContainerd ? [id] : listed,
     isFromRegistry: isInContainerd ? undefined : listed.length > 0,
     baseLayer: listAt(facts, 'RootFS.Layers')[0],
-    taggedAtMs: Date.parse(textAt(facts, 'Metadata.LastTagTime')) || 0,
+    taggedAtMs: tagTimeMs(facts),
     builtFor: fieldsOf(at(facts, 'Config.Labels'))['com.docker.compose.project'],
   };
 }

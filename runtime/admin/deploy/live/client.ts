@@ -4,15 +4,19 @@ import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { ApiError, createClient } from '../../../../sdk/client.ts';
 import type { Client, ObjectInput } from '../../../../sdk/client.ts';
 import type { Transport } from '../../../../sdk/environment.ts';
+import { createLimiter } from '../../../client/at-once.ts';
 import { computer } from '../../../client/computer.ts';
 import type { Endpoint } from '../../../client/kubeconfig.ts';
 import { createOnce, isDryRun, sendPatiently } from '../../../client/repeats.ts';
 import { createHttpTransport } from '../../../client/transport.ts';
 import type { WriteGuard } from '../../../client/transport.ts';
 import { manager } from '../translate/context.ts';
+import type { WatchingClient } from './watching.ts';
 
-/** Limits concurrent requests: each needs a connection, and a large project has hundreds of objects to check. */
-const requestsAtOnceMax = 32;
+/** A large project has hundreds of objects to check. Every HTTP/2 server should allow this many streams. */
+const requestsAtOnceMax = 100;
+
+export const projectTransport = { repeatsWrites: true, isShared: true } as const;
 
 const resource = (kind: string, name: string, namespaced = true) => ({ kind, name, namespaced });
 
@@ -27,7 +31,11 @@ const usualResources = {
     resource('Secret', 'secrets'),
     resource('Service', 'services'),
   ],
-  '/apis/apps/v1': [resource('Deployment', 'deployments'), resource('ReplicaSet', 'replicasets')],
+  '/apis/apps/v1': [
+    resource('DaemonSet', 'daemonsets'),
+    resource('Deployment', 'deployments'),
+    resource('ReplicaSet', 'replicasets'),
+  ],
   '/apis/batch/v1': [resource('CronJob', 'cronjobs'), resource('Job', 'jobs')],
   '/apis/coordination.k8s.io/v1': [resource('Lease', 'leases')],
   '/apis/networking.k8s.io/v1': [
@@ -50,7 +58,7 @@ export interface PatientClient extends Client {
 
 /** A client that doesn't wait out outages: a request fails once every member has been tried. */
 export const projectClient = (endpoint: Endpoint): Client =>
-  clientOver(limited(createHttpTransport(endpoint, { repeatsWrites: true })));
+  clientOver(limited(createHttpTransport(endpoint, projectTransport)));
 
 /** A client that retries through short outages, for commands that must not stop halfway through a change. */
 export function patientProjectClient(
@@ -58,7 +66,7 @@ export function patientProjectClient(
   guard: WriteGuard,
   report: (text: string) => void,
 ): PatientClient {
-  const transport = limited(createHttpTransport(endpoint, { repeatsWrites: true, guard }));
+  const transport = limited(createHttpTransport(endpoint, { ...projectTransport, guard }));
   let reportedMs = -Infinity;
   function waiting({ message }: Error): void {
     if (computer().nowMs() - reportedMs < outageMs) return;
@@ -92,7 +100,7 @@ export function patientProjectClient(
   return { ...client, extendPatience };
 }
 
-function clientOver(transport: Transport): Client {
+function clientOver(transport: Transport): WatchingClient {
   const client = createClient(transport, manager, usualResources);
   // `createOnce` is safe here: the commands use only random names, or names that they have just found free.
   const create = <T extends ObjectInput>(object: T): Promise<T & KubeObject> =>
@@ -100,24 +108,10 @@ function clientOver(transport: Transport): Client {
       () => client.create(object),
       () => client.get<T & KubeObject>(object),
     );
-  return { ...client, create };
+  return { ...client, create, stream: transport.stream };
 }
 
 function limited(transport: Transport): Transport {
-  const waiting: (() => void)[] = [];
-  let running = 0;
-  return {
-    ...transport,
-    async request(request) {
-      if (running < requestsAtOnceMax) running += 1;
-      else await new Promise<void>((resolve) => waiting.push(resolve));
-      try {
-        return await transport.request(request);
-      } finally {
-        const next = waiting.shift();
-        if (next === undefined) running -= 1;
-        else next();
-      }
-    },
-  };
+  const limit = createLimiter(requestsAtOnceMax);
+  return { ...transport, request: (request) => limit(() => transport.request(request)) };
 }

@@ -61,6 +61,12 @@ export async function namespaceFor(client: Client, project: string): Promise<str
   return other === project || (owner !== '' && owner !== project) ? suffixed : plain;
 }
 
+/** Call it under the project's lock, before the first write. */
+export async function requireOwnNamespace(client: Client, project: string, namespace: string): Promise<void> {
+  if ((await namespaceFor(client, project)) !== namespace)
+    throw new Error(`another project has just taken the namespace ${namespace}; run this again`);
+}
+
 /** The project that this one was restored from. Undefined unless the project is a restored copy. */
 export async function readOriginal(client: Client, namespace: string): Promise<Original | undefined> {
   const { original } = await ownHistory(client, namespace, await client.get(historyRecordIn(namespace)));

@@ -2,6 +2,7 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { at, fieldsOf, textAt, withAt, withoutAt } from '../../../../cluster/objects/fields.ts';
+import { localProvisioner, selectedNodeAnnotation } from '../../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { ApiError } from '../../../../sdk/client.ts';
 import type { Client, Kind } from '../../../../sdk/client.ts';
@@ -11,9 +12,11 @@ import type { Manifest } from '../translate/context.ts';
 import { notesAnnotation } from '../translate/deployed.ts';
 import { loneAnnotation } from '../../../../cluster/objects/records/applications/lone-workers.ts';
 import { withNotedLimits } from '../translate/process-limits.ts';
+import { isDaemonSet, isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export const kinds = {
   deployment: { apiVersion: 'apps/v1', kind: 'Deployment' },
+  daemonSet: { apiVersion: 'apps/v1', kind: 'DaemonSet' },
   job: { apiVersion: 'batch/v1', kind: 'Job' },
   service: { apiVersion: 'v1', kind: 'Service' },
   ingress: { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' },
@@ -26,20 +29,28 @@ export const podKind = { apiVersion: 'v1', kind: 'Pod' };
 
 /** Every object of the kinds above in the project's namespace, whoever made it. */
 export async function listInstalled(client: Client, namespace: string): Promise<KubeObject[]> {
-  return (await Promise.all(Object.values(kinds).map((kind) => client.list(kind, { namespace })))).flatMap(
-    ({ items }) => items,
-  );
+  return (await Promise.all(Object.values(kinds).map((kind) => listKind(client, kind, namespace)))).flat();
+}
+
+/** A role that suffices for a project without global services may not cover DaemonSets. */
+export async function listKind(client: Client, kind: Kind, namespace: string): Promise<readonly KubeObject[]> {
+  try {
+    return (await client.list(kind, { namespace })).items;
+  } catch (error) {
+    if (isDaemonSet(kind) && error instanceof ApiError && error.code === 403) return [];
+    throw error;
+  }
 }
 
 export const isOurs = ({ metadata }: KubeObject): boolean => metadata.labels?.[managedByLabel] === manager;
 export const serviceOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[serviceLabel];
 
-/** The Deployments and Jobs of services, without the Jobs that fill new volumes. */
+/** The Deployments, DaemonSets and Jobs of services, without the Jobs that fill new volumes. */
 export const workloadsIn = (installed: readonly KubeObject[]): KubeObject[] =>
   installed.filter(
     (object) =>
       isOurs(object) &&
-      (object.kind === 'Deployment' ||
+      (isServer(object) ||
         (object.kind === 'Job' && serviceLabel in fieldsOf(at(object, 'spec.template.metadata.labels')))),
   );
 
@@ -50,7 +61,7 @@ export const findIn = <T extends Manifest | KubeObject>(
 
 /** Creates or updates an object. A Job can't be updated, so it is replaced, and runs again. */
 export async function write(client: Client, object: Manifest): Promise<KubeObject> {
-  const existing = object.kind === 'Deployment' ? await client.get(object) : null;
+  const existing = isServer(object) ? await client.get(object) : null;
   if (existing !== null) return replaceSpec(client, object, existing, '');
   if (object.kind === 'Job') await client.delete(object);
   return client.apply(object);
@@ -77,10 +88,9 @@ export async function tryWrite(
     return true;
   }
   const url = `${collection}/${object.metadata.name}?${query}&force=true`;
-  const written =
-    object.kind === 'Deployment'
-      ? await replaceSpec(client, object, existing, '&dryRun=All')
-      : await client.request<KubeObject>('PATCH', url, object, 'application/apply-patch+yaml');
+  const written = isServer(object)
+    ? await replaceSpec(client, object, existing, '&dryRun=All')
+    : await client.request<KubeObject>('PATCH', url, object, 'application/apply-patch+yaml');
   // Compare the status and resourceVersion too, so that an object that has changed since it was read is written again.
   return !sameContent(withoutAt(written, 'metadata.managedFields'), withoutAt(existing, 'metadata.managedFields'));
 }
@@ -132,4 +142,11 @@ async function replaceSpec(client: Client, object: Manifest, existing: KubeObjec
     patch,
     'application/json-patch+json',
   );
+}
+
+/** The node of a local claim, which can't follow its pod. */
+export function homeOf({ metadata: { annotations = {} } }: KubeObject): string[] {
+  const node = annotations[selectedNodeAnnotation];
+  const isLocal = annotations['volume.kubernetes.io/storage-provisioner'] === localProvisioner;
+  return isLocal && node !== undefined ? [node] : [];
 }

@@ -1,12 +1,14 @@
 // Lets one command at a time change a project. The lock is a Lease in the project's namespace.
 
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
+import { ahead } from '../../../client/at-once.ts';
 import { sendFenced } from '../../../client/fence.ts';
 import type { FenceHolder } from '../../../client/fence.ts';
 import type { Endpoint } from '../../../client/kubeconfig.ts';
 import { rethrowAsUnsent } from '../../../client/repeats.ts';
+import { checkLevel } from '../../../client/transport.ts';
 import type { WriteGuard } from '../../../client/transport.ts';
-import { patientProjectClient, projectClient } from './client.ts';
+import { patientProjectClient, projectClient, projectTransport } from './client.ts';
 import type { PatientClient } from './client.ts';
 import { managedByLabel, manager } from '../translate/context.ts';
 import { acquireLock, holderOf, leaseOf, transitionsOf } from '../../../client/lock.ts';
@@ -32,6 +34,8 @@ export async function withProjectLock<T>(
   work: (locked: PatientClient, guard: WriteGuard) => Promise<T>,
 ): Promise<T> {
   const client = projectClient(endpoint);
+  const leases = await client.pathOf(leaseOf(namespace), namespace);
+  void ahead(checkLevel(endpoint, { method: 'POST', path: leases }, projectTransport));
   const { guard, release } = await acquireLock(client, {
     scope: namespace,
     labels: { [managedByLabel]: manager },

@@ -1,4 +1,4 @@
-// Judges from its objects how far a Deployment's rollout or a Job has got.
+// Judges from its objects how far the rollout of a Deployment or a DaemonSet, or a Job, has got.
 
 import {
   finishOnSuccessAnnotation,
@@ -17,8 +17,12 @@ import { controllerOf } from '../../../../cluster/objects/objects.ts';
 import { claimNamesOf } from '../../../../cluster/objects/kinds/storage.ts';
 import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
-import { serviceOf } from './installed.ts';
-import { mayRun, podsOf } from './stop.ts';
+import { serviceOf, findIn } from './installed.ts';
+import { isWorthAwaiting, podsOf } from './stop.ts';
+import { isDaemonSet, wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
+import type { DaemonSet } from '../../../../cluster/objects/kinds/workloads.ts';
+import { isJobTemplate } from '../../../../cluster/objects/records/projects/health-restarts.ts';
+import { isOnLostNode } from '../../../../cluster/objects/records/applications/outages.ts';
 
 export interface Verdict {
   /**
@@ -31,6 +35,8 @@ export interface Verdict {
   readonly pod?: Pod;
   /** For a Job: its container has started. */
   readonly isRunning?: boolean;
+  /** For a Deployment: all of its new pods are ready, though not yet for `minReadySeconds`. */
+  readonly isReady?: true;
 }
 
 /** The first restart is immediate and the second takes 10 s, which lets a program outlast a dependency's start. */
@@ -70,6 +76,8 @@ export interface Expectation {
   readonly serves?: boolean;
   /** The Deployment as it was before. */
   readonly before?: KubeObject | undefined;
+  /** The project's pods as they were before. */
+  readonly podsBefore?: readonly Pod[];
 }
 
 export function rolloutVerdict(
@@ -78,10 +86,12 @@ export function rolloutVerdict(
   pods: readonly Pod[],
   expected: Expectation = {},
 ): Verdict {
+  if (isDaemonSet(deployment)) return daemonVerdict(deployment as KubeObject as DaemonSet, pods, expected);
   const { metadata, spec, status = {} } = deployment;
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0, observedGeneration = 0 } = status;
   const wanted = spec.replicas ?? 1;
   if (observedGeneration < (metadata.generation ?? 0)) return { state: 'waiting', text: 'starting' };
+  if (isJobTemplate(deployment) && wanted === 0) return { state: 'done', text: 'ready to run' };
   const newest = ownedBy(deployment, sets).find((set) => revisionOf(set) === revisionOf(deployment));
   const own = newest === undefined ? [] : ownedBy(newest, pods),
     finished = own.filter(isFinished);
@@ -100,12 +110,38 @@ export function rolloutVerdict(
   // The Deployment's own condition may be that of an earlier template, which lasts until the new pods are ready.
   const refusal = conditionOf(newest?.status?.conditions, 'ReplicaFailure');
   if (refusal?.status === 'True') return { state: 'stuck', text: refusal.message ?? "its pods can't be created" };
-  const fresh = own.filter(isActive),
-    neighbours =
-      expected.restarts === true ? pods.filter((pod) => isActive(pod) && serviceOf(pod) !== serviceOf(deployment)) : [];
-  const verdicts = fresh.filter((pod) => !isReady(pod)).map((pod) => podVerdict(pod, neighbours));
-  const worst = verdicts.find(({ state }) => state === 'failed') ?? verdicts[0];
-  return worst ?? { state: 'waiting', text: `${fresh.length} of ${wanted} updated` };
+  const fresh = own.filter(isActive);
+  const text = `${fresh.length} of ${wanted} updated`;
+  const isComplete = fresh.length >= Math.max(1, wanted);
+  return worstOf(fresh, pods, expected) ?? { state: 'waiting', text, ...(isComplete && { isReady: true }) };
+}
+
+/** The verdict on the new pod that is furthest from being ready, if any isn't. */
+function worstOf(fresh: readonly Pod[], pods: readonly Pod[], { restarts }: Expectation): Verdict | undefined {
+  const neighboursOf = (own: Pod): Pod[] =>
+    restarts === true ? pods.filter((pod) => isActive(pod) && serviceOf(pod) !== serviceOf(own)) : [];
+  const verdicts = fresh.filter((pod) => !isReady(pod)).map((pod) => podVerdict(pod, neighboursOf(pod)));
+  return verdicts.find(({ state }) => state === 'failed') ?? verdicts[0];
+}
+
+/** A node that is down gets its new pod when it returns, and holds up no deployment. */
+function daemonVerdict(set: DaemonSet, pods: readonly Pod[], expected: Expectation): Verdict {
+  const { metadata, status } = set;
+  if (status === undefined || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    return { state: 'waiting', text: 'starting' };
+  const {
+    desiredNumberScheduled: wanted,
+    updatedNumberScheduled: updated = 0,
+    numberAvailable: available = 0,
+  } = status;
+  if (wanted === 0 && !wantsNoPods(set)) return { state: 'stuck', text: 'no node that is ready meets its constraints' };
+  if (updated === wanted && available === wanted) return { state: 'done', text: `${wanted} of ${wanted} ready` };
+  // The update is about to replace an old pod that fails, so that one says nothing about the new version.
+  const old = expected.before?.metadata.generation === metadata.generation ? [] : (expected.podsBefore ?? []);
+  const fresh = ownedBy(set, pods).filter(
+    (pod) => isActive(pod) && !isOnLostNode(pod) && findIn(old, pod) === undefined,
+  );
+  return worstOf(fresh, pods, expected) ?? { state: 'waiting', text: `${updated} of ${wanted} updated` };
 }
 
 /** Its old pod was working, and has already stopped for the new one. */
@@ -117,7 +153,9 @@ const replacesLoneWorker = (deployment: Deployment, { before }: Expectation): bo
 
 /** A Deployment's status leaves out pods that are stopping, but those still run the old code, and may write. */
 export function withOldPods(verdict: Verdict, deployment: Deployment, pods: readonly Pod[]): Verdict {
-  const pod = podsOf(deployment, pods).find((each) => each.metadata.deletionTimestamp !== undefined && mayRun(each));
+  const pod = podsOf(deployment, pods).find(
+    (each) => each.metadata.deletionTimestamp !== undefined && isWorthAwaiting(each),
+  );
   if (verdict.state !== 'done' || pod === undefined) return verdict;
   return {
     state: 'stopping',

@@ -9,14 +9,13 @@ import type { Client, Kind } from '../../../../sdk/client.ts';
 import { exportOf, mayCreate } from '../live/exports.ts';
 import { findIn, isOurs, kinds, tryWrite } from '../live/installed.ts';
 import type { Manifest } from '../translate/context.ts';
-import { addressesTakenBy, namespaceOf, objectsOf, originOf } from '../translate/translate.ts';
+import { addressesTakenBy, domainAddress, namespaceOf, objectsOf, originOf } from '../translate/translate.ts';
 import type { Plan } from '../translate/translate.ts';
 import { unplaceable } from './unplaceable.ts';
-import { listCronJobs } from '../live/schedules.ts';
 
-interface Facts extends DeployFacts {
-  readonly installed: readonly KubeObject[];
-  readonly trialNamespace: string;
+interface Known {
+  readonly facts: DeployFacts & { readonly installed: readonly KubeObject[]; readonly trialNamespace: string };
+  readonly cronJobs: readonly KubeObject[];
 }
 
 export interface DryRun {
@@ -25,17 +24,22 @@ export interface DryRun {
   readonly unchanged: readonly Manifest[];
 }
 
-/** Returns the refusals. */
-export const preflight = async (client: Client, plan: Plan, facts: Facts): Promise<string[]> =>
-  (await tryPlan(client, plan, facts)).refusals;
+/** Returns the refusals. A draft's images aren't pinned yet, so it can't tell which services change. */
+export const preflight = async (
+  client: Client,
+  plan: Plan,
+  known: Known,
+  { isDraft = false } = {},
+): Promise<string[]> => (await tryPlan(client, plan, known, isDraft)).refusals;
 
 export async function tryPlan(
   client: Client,
   plan: Plan,
-  { installed: known, takenPorts, trialNamespace }: Facts,
+  { facts, cronJobs }: Known,
+  isDraft = false,
 ): Promise<DryRun> {
-  const hasSchedules = plan.units.some(({ schedules }) => schedules !== undefined);
-  const installed = hasSchedules ? [...known, ...(await listCronJobs({ client, namespace: plan.namespace }))] : known;
+  const { takenPorts, routedDomains = {}, trialNamespace } = facts;
+  const installed = [...facts.installed, ...cronJobs];
   async function attempt(object: Manifest): Promise<{ object: Manifest; changes: boolean; complaint?: string }> {
     try {
       return { object, changes: await tryWrite(client, object, findIn(installed, object), trialNamespace) };
@@ -52,25 +56,31 @@ export async function tryPlan(
   ]);
   if (namespace?.metadata.deletionTimestamp !== undefined)
     return { refusals: [`name: the namespace ${plan.namespace} is being deleted; try again later`], unchanged: [] };
-  const refusals = nodes === null ? [] : unplaceable(plan, nodes, installed);
+  const unchanged = attempts.filter(({ changes }) => !changes).map(({ object }) => object);
+  const refusals = nodes === null ? [] : unplaceable(plan, nodes, installed, isDraft ? objectsOf(plan) : unchanged);
   // A service on the host's network may be that program.
   const usesHosts = [...installed, ...objectsOf(plan)].some(
     (each) => at(each, 'spec.template.spec.hostNetwork') === true,
   );
+  function addressClash(object: Manifest, added: ReadonlySet<string>): string | undefined {
+    const address = addressesTakenBy(object).find((each) => taken.has(each));
+    const holder = taken.get(address ?? '');
+    if (holder !== undefined)
+      return `${address} is taken by ${holder.kind} ${holder.metadata.namespace}/${holder.metadata.name}`;
+    const [host, route] = Object.entries(routedDomains).find(([each]) => added.has(domainAddress(each))) ?? [];
+    return host && `${domainAddress(host)} is taken by ${route}`;
+  }
   async function objectionTo(object: Manifest): Promise<string | undefined> {
     const existing = findIn(installed, object),
       what = `${object.kind} ${plan.namespace}/${object.metadata.name}`;
     if (existing !== undefined && !isOurs(existing))
       return `${what} was not made by \`shoal deploy\`; delete it, or choose another --project-name`;
     if (existing?.metadata.deletionTimestamp !== undefined) return `${what} is being deleted; try again later`;
-    const address = addressesTakenBy(object).find((each) => taken.has(each));
-    const holder = taken.get(address ?? '');
-    if (holder !== undefined)
-      return `${address} is taken by ${holder.kind} ${holder.metadata.namespace}/${holder.metadata.name}; change \`ports\`, or give the service a domain of its own in x-shoal`;
+    const added = new Set(addressesTakenBy(object)).difference(new Set(addressesTakenBy(existing ?? {})));
+    const clash = addressClash(object, added);
+    if (clash !== undefined) return `${clash}; change \`ports\`, or give the service a domain of its own in x-shoal`;
     // One port that can't be had would close all ports of the Service.
-    const isAdded = (each: string): boolean =>
-      addressesTakenBy(object).includes(each) && !addressesTakenBy(existing ?? {}).includes(each);
-    const [port, user] = Object.entries(takenPorts).find(([each]) => isAdded(`port ${each}`)) ?? [];
+    const [port, user] = Object.entries(takenPorts).find(([each]) => added.has(`port ${each}`)) ?? [];
     if (port !== undefined && !(usesHosts && user === hostProgram))
       return `port ${port} on the nodes is used by ${user}; publish another port${user === hostProgram ? ', or stop that program first' : ''}`;
     const share = exportOf(plan, object);
@@ -88,7 +98,7 @@ export async function tryPlan(
     const objection = (await objectionTo(object)) ?? complaint;
     if (objection !== undefined) refusals.push(`${originOf(object)}: ${objection}`);
   }
-  return { refusals, unchanged: attempts.filter(({ changes }) => !changes).map(({ object }) => object) };
+  return { refusals, unchanged };
 }
 
 const storageClassKind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };

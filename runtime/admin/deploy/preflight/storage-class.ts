@@ -26,6 +26,8 @@ export interface ClassChoice {
   readonly className?: string;
   /** Set if there is no class. */
   readonly whyNot?: string;
+  /** There is no class because the cluster has no second server. */
+  readonly hasOneServer?: boolean;
   /** It counts on nodes that haven't said yet whether they can hold copies. */
   readonly isTentative?: boolean;
   /** Set if the class is for two servers. */
@@ -55,7 +57,7 @@ export async function chooseClass(client: Client, sizesBytes: readonly number[] 
   const hindrance = hindranceAmong([...reports, ...silent], needed, sizesBytes);
   if (hindrance === null)
     return { className: replicatedClassName, isTentative: hindranceAmong(reports, needed, sizesBytes) !== null, pair };
-  if (nodes?.length === witnesses.size + 1) return { whyNot: 'the cluster has only one server' };
+  if (nodes?.length === witnesses.size + 1) return { whyNot: 'the cluster has only one server', hasOneServer: true };
   const fitsOne = sizesBytes.some((sizeBytes) => hindranceAmong(reports, needed, [sizeBytes]) === null);
   return { whyNot: fitsOne ? `${hindrance.why}, though the cluster may replicate those that fit` : hindrance.why };
 }

@@ -3,7 +3,7 @@
 import { rollbackTargetOf } from '../../../../cluster/objects/records/projects/releases.ts';
 import type { Operation } from '../../../../cluster/objects/records/projects/releases.ts';
 import type { History } from '../live/history.ts';
-import { migratingServices } from './migrations.ts';
+import { declaredMigrations } from './migrations.ts';
 import { hasSwitched } from './operation.ts';
 import { changed, isSame, releaseAt, replacedBy, withRelease } from './releases.ts';
 import type { Release, Releases } from './releases.ts';
@@ -49,7 +49,7 @@ export function withHistory(stored: Releases, history: History): Releases {
   function numberOf(units: readonly Unit[], other?: number): number {
     const known = all.releases.findLast((each) => each.number !== other && isSame(each.units, units));
     if (known !== undefined) return known.number;
-    const migrations = migratingServices(units, all.releases.at(-1)?.units ?? units, []);
+    const migrations = declaredMigrations(units, all.releases.at(-1)?.units ?? units);
     all = withRelease(all, units, { migrations });
     return all.lastNumber;
   }
@@ -92,7 +92,7 @@ export function withHistory(stored: Releases, history: History): Releases {
       return { ...common, ...points, kind: 'dataRollback', phase: 'restoringData', target, from };
     }
     if (from === undefined) return undefined;
-    const migrated = migratingServices(attempted, history.current ?? [], []);
+    const migrated = declaredMigrations(attempted, history.current ?? []);
     return { ...common, kind: 'deploy', phase: 'deploying', target: from, migrated, isKindUnknown: true };
   }
   const operation = operationOf();

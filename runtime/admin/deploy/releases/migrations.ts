@@ -2,7 +2,7 @@
 // from a rollback.
 
 import { sameContent } from '../../../../cluster/canonical.ts';
-import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { fieldsOf, listAt, textAt, textsAt } from '../../../../cluster/objects/fields.ts';
 import type { Orphan } from '../../../../cluster/objects/records/projects/releases.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { findIn, isOurs, kinds, workloadsIn } from '../live/installed.ts';
@@ -10,8 +10,10 @@ import { isActive } from '../situation.ts';
 import { hashOf } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { claimsNamedBy, containersPath, notesOf } from '../translate/deployed.ts';
+import { hostsIn } from '../translate/named-hosts.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 /** The names of the planned services that may migrate data. */
 export function migratingServices(
@@ -20,9 +22,19 @@ export function migratingServices(
   installed: readonly KubeObject[],
 ): string[] {
   const all = [...planned, ...deployed];
+  const stateful = all.filter(({ workload }) => claimsNamedBy(workload).length > 0);
   const updated = updatedUnits(planned, deployed, installed);
-  return namesOf(updated.filter((unit) => unit.workload.kind === 'Job' || reachesVolume(unit, all)));
+  return namesOf(updated.filter((unit) => isDeclaredMigration(unit, all) || namesHostOf(unit, stateful)));
 }
+
+/** Those that may by their volumes and `depends_on` alone, as the releases that wrote a history decided it. */
+export function declaredMigrations(planned: readonly Unit[], deployed: readonly Unit[]): string[] {
+  const all = [...planned, ...deployed];
+  return namesOf(updatedUnits(planned, deployed, []).filter((unit) => isDeclaredMigration(unit, all)));
+}
+
+const isDeclaredMigration = (unit: Unit, all: readonly Unit[]): boolean =>
+  unit.workload.kind === 'Job' || reachesVolume(unit, all);
 
 /**
  * The names of the planned services that get a new version. Each is compared with what is `installed` and with the last
@@ -88,7 +100,7 @@ export function orphansIn(
 ): Orphan[] {
   const known = units.map(({ workload }) => workload);
   return workloadsIn(installed)
-    .filter((each) => each.kind === 'Deployment' && isRunning(each) && findIn(known, each) === undefined)
+    .filter((each) => isServer(each) && isRunning(each) && findIn(known, each) === undefined)
     .map((each) => ({ name: each.metadata.name, version: hashOf(versionOf(each)) }));
 }
 
@@ -106,4 +118,28 @@ function reachesVolume(unit: Unit, all: readonly Unit[]): boolean {
     for (const other of all) if (after.some(({ name }) => runsIn(other, name))) reached.add(other);
   }
   return false;
+}
+
+/** Whether the service's variables or command have a name of one of the `servers` where a host would stand. */
+function namesHostOf(unit: Unit, servers: readonly Unit[]): boolean {
+  const names = servers.flatMap(({ name, network = [] }) => [
+    name,
+    ...network.flatMap(({ kind, metadata }) => (kind === 'Service' ? metadata.name : [])),
+  ]);
+  const inNamespace = `.${unit.workload.metadata.namespace}.`;
+  const hosts = settingsOf(unit).flatMap(hostsIn);
+  return hosts.some((host) => names.some((name) => host === name || `${host}.`.startsWith(name + inNamespace)));
+}
+
+function settingsOf({ workload, secrets }: Unit): string[] {
+  return listAt(workload, containersPath).flatMap((container) => {
+    const sources = listAt(container, 'envFrom').map((source) => textAt(source, 'secretRef.name'));
+    const variables = secrets.filter(({ metadata }) => sources.includes(metadata.name));
+    return [
+      ...variables.flatMap((secret) => Object.values(fieldsOf(secret['stringData'])).map(String)),
+      ...listAt(container, 'env').map((variable) => textAt(variable, 'value')),
+      ...textsAt(container, 'command'),
+      ...textsAt(container, 'args'),
+    ];
+  });
 }

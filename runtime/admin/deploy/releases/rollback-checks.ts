@@ -14,6 +14,7 @@ import type { ClusterFacts } from '../surroundings.ts';
 import { claimsNamedBy, imageIn, notesOf, viewsOf } from '../translate/deployed.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export interface CheckOptions {
   /** Also have a node pull the images of registries. A plain rollback is urgent, and its images are recent. */
@@ -81,7 +82,7 @@ export async function checkDirection(client: Client, namespace: string, all: Rel
   if (all.operation?.isKindUnknown !== true) return;
   const current = currentUnits(all);
   const differing = (releaseAt(all, all.previous)?.units ?? []).filter(
-    (unit) => unit.workload.kind === 'Deployment' && !current.some((other) => isSame([other], [unit])),
+    (unit) => isServer(unit.workload) && !current.some((other) => isSame([other], [unit])),
   );
   const installed = await listInstalled(client, namespace);
   for (const unit of differing) {

@@ -11,13 +11,14 @@ import type { CheckedSite } from './site-checks.ts';
 import { containersPath } from '../translate/deployed.ts';
 import { runsIn } from '../translate/workload.ts';
 import type { Unit } from '../translate/workload.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 /**
  * The services with a site or a published port. In a project that has neither, any service may be doing its users' work,
  * except a backend: one that others depend on, that depends on none, and that isn't among the `changed` services.
  */
 export function entrancesOf(units: readonly Unit[], changed: readonly string[] = []): Unit[] {
-  const servers = units.filter(({ workload }) => workload.kind === 'Deployment');
+  const servers = units.filter(({ workload }) => isServer(workload));
   if (servers.some(isPublic)) return servers.filter((unit) => isPublic(unit) || hasOtherPort(unit));
   const isNeeded = (unit: Unit): boolean => units.some(({ after }) => after.some(({ name }) => runsIn(unit, name)));
   const isBackend = (unit: Unit): boolean => isNeeded(unit) && unit.after.length === 0 && !changed.includes(unit.name);

@@ -11,10 +11,11 @@ import { podsWithImagesOf, restartsOf } from './failure-policy.ts';
 import { serviceOf } from '../live/installed.ts';
 import { isChecked, isWorking, visit } from './site-checks.ts';
 import type { CheckedSite, SiteVerdict } from './site-checks.ts';
-import { mayRun, podsOf } from '../live/stop.ts';
+import { isWorthAwaiting, podsOf } from '../live/stop.ts';
 import type { Unit } from '../translate/workload.ts';
 import { exitOf, terminationOf } from '../live/verdict.ts';
 import type { Verdict } from '../live/verdict.ts';
+import { isServer } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export interface ReleaseWatch {
   /** Takes note of the project's pods. Returns the public services whose first new pod has just become ready. */
@@ -41,7 +42,7 @@ const visitPauseMs = 6_000;
 
 export function createReleaseWatch(client: Client, { units, oldPods, sites }: WatchOptions): ReleaseWatch {
   const oldUids = new Set(oldPods.map(({ metadata }) => metadata.uid));
-  const servers = units.filter(({ workload }) => workload.kind === 'Deployment');
+  const servers = units.filter(({ workload }) => isServer(workload));
   /** By pod uid. Earlier restarts may only have waited for a dependency. */
   const restartsWhenReady = new Map<string, number>();
   const announced = new Set<string>();
@@ -55,7 +56,7 @@ export function createReleaseWatch(client: Client, { units, oldPods, sites }: Wa
     if (answered.has(unit.name) || computer().nowMs() < (nextVisitMs.get(unit.name) ?? -Infinity)) return;
     // Until the old pods have stopped, an answer may be theirs.
     const all = servers.filter(({ name }) => name === unit.name).flatMap(({ workload }) => podsOf(workload, pods));
-    if (all.some((pod) => oldUids.has(pod.metadata.uid) && mayRun(pod))) return;
+    if (all.some((pod) => oldUids.has(pod.metadata.uid) && isWorthAwaiting(pod))) return;
     for (const site of sitesOf(unit, sites)) if (isWorking(await visit(client, site))) answered.add(unit.name);
     nextVisitMs.set(unit.name, computer().nowMs() + visitPauseMs);
   }

@@ -6,8 +6,9 @@ import { compareQuantities } from '../../../../cluster/objects/quantity.ts';
 import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
+import { allEnded } from '../../../client/at-once.ts';
 import { computer } from '../../../client/computer.ts';
-import { until } from '../../../client/waiting.ts';
+import { pullBeforeStopping } from './pull-first.ts';
 import { isPublic } from './entrances.ts';
 import { writeExport } from '../live/exports.ts';
 import { claimsIn, isStillRunning, writtenBy } from '../situation.ts';
@@ -15,6 +16,7 @@ import type { Changes } from '../changes/changes.ts';
 import { findIn, isOurs, kinds, podKind, replicaSetKind, withRestart, write } from '../live/installed.ts';
 import type { Manifest } from '../translate/context.ts';
 import { claimsNamedBy } from '../translate/deployed.ts';
+import { runsOnGpu } from '../translate/gpus.ts';
 import type { Seed } from '../translate/seed.ts';
 import type { Plan } from '../translate/translate.ts';
 import type { Unit } from '../translate/workload.ts';
@@ -22,6 +24,8 @@ import { isReadyForTurn } from '../../../../cluster/objects/records/applications
 import { jobVerdict, patienceMs, rolloutVerdict, withOldPods, terminationOf } from '../live/verdict.ts';
 import type { Expectation, Verdict } from '../live/verdict.ts';
 import { mayRun, podsOf, startWorkload, stoppedReplicasOf, stopWorkload } from '../live/stop.ts';
+import { isDaemonSet } from '../../../../cluster/objects/records/projects/servers.ts';
+import { untilChanged } from '../live/watching.ts';
 
 export interface RolloutOptions extends Pick<Changes, 'stopFirst' | 'growing'> {
   /** The namespace's objects before the first write. */
@@ -36,6 +40,8 @@ export interface RolloutOptions extends Pick<Changes, 'stopFirst' | 'growing'> {
   step(text: string): void;
   done(text: string): void;
   warn(text: string): void;
+  /** Called after each service's objects have been written. */
+  onWritten?(): void;
   /** Gets the project's pods after each poll. */
   onPods?(pods: readonly Pod[]): Promise<void>;
 }
@@ -62,7 +68,7 @@ interface Task {
   stateSinceMs: number;
 }
 
-/** Poll often at first, because most services are ready within seconds. After `earlyMs`, poll less often. */
+/** The longest pauses between checks, which a change cuts short. After `earlyMs`, most services are ready. */
 const earlyPollMs = 200;
 const earlyMs = 15_000;
 const latePollMs = 500;
@@ -74,7 +80,6 @@ const initializeSeconds = 300;
 
 /** Resolves to null if every service is ready. */
 export async function rollOut(client: Client, plan: Plan, options: RolloutOptions): Promise<Failure | null> {
-  const { namespace } = plan;
   const starting: Verdict = { state: 'waiting', text: 'starting' };
   const tasks = plan.units.map((unit): Task => ({
     unit: withTimeToInitialize(unit, plan, options.installed),
@@ -116,12 +121,15 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
         await stopWorkload(client, other, options.timeoutMs);
         stopped.add(other.metadata.name);
       }
-      for (const object of [...secrets, ...network].filter(needsWrite)) await write(client, object);
+      await allEnded(secrets.filter(needsWrite).map((secret) => write(client, secret)));
+      for (const object of network.filter(needsWrite)) await write(client, object);
       // Left until the end, an outdated policy would keep the service's new clients from becoming ready.
       const policy = outdatedPolicyOf(task.unit, options.installed);
       if (policy !== undefined) await client.delete(policy);
-      await (workload.kind === 'Job' ? runJob(workload) : runDeployment(workload));
+      if (workload.kind !== 'Job') await runDeployment(workload);
+      else if (needsWrite(workload)) await runJob(workload);
       stopped.delete(workload.metadata.name);
+      options.onWritten?.();
     }
     const phase = task.needsSeed ? 'seeding' : 'rolling';
     Object.assign(task, {
@@ -154,7 +162,28 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     return state === 'retrying' || (state === 'unready' && computer().nowMs() - other.stateSinceMs > patienceMs / 4);
   }
 
+  /** A program may hold more of a card's memory while it loads, and takes what a stopped neighbour has freed. */
+  function awaitsGpuTurn(task: Task): boolean {
+    const isUpdate = ({ unit }: Task): boolean => findIn(options.installed, unit.workload) !== undefined;
+    const busy = inPhase('rolling').filter((other) => runsOnGpu(other.unit.workload) && !hasStarted(other));
+    return runsOnGpu(task.unit.workload) && busy.some((other) => isUpdate(task) || isUpdate(other));
+  }
+
+  const isNew = ({ unit }: Task): boolean => findIn(options.installed, unit.workload) === undefined;
+  const isNewAndReady = (task: Task): boolean =>
+    task.phase === 'rolling' && task.verdict.isReady === true && isNew(task);
+
+  /** Whether it makes no difference if the task is entered before or after any other. */
+  const isIndependent = (task: Task): boolean =>
+    obstaclesOf(task).length === 0 &&
+    !runsOnGpu(task.unit.workload) &&
+    tasks.every(
+      (other) =>
+        other === task || (other.unit.name !== task.unit.name && !findIn(obstaclesOf(other), task.unit.workload)),
+    );
+
   function mayStart(task: Task): boolean {
+    if (awaitsGpuTurn(task)) return false;
     const { name, after } = task.unit;
     // Replicas that are workloads of their own are updated one at a time.
     const isSiblingBusy = inPhase('rolling').some(
@@ -166,10 +195,15 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
     // which could conflict with a migration that the Job runs.
     const isJob = task.unit.workload.kind === 'Job';
     if (isJob && dependenciesOf(task).some(isStopping)) return false;
+    // A new service may start while a new dependency still has to stay ready. A Job may have only one try, and any
+    // other service would replace or stop pods that work.
+    const risksNothing = !isJob && isNew(task) && obstaclesOf(task).length === 0;
+    const isUp = (other: Task): boolean =>
+      other.phase === 'done' || isStopping(other) || (risksNothing && isNewAndReady(other));
     return after.every(({ name: needed, needsHealth }) =>
       tasks
         .filter((other) => other.unit.name === needed)
-        .every((other) => other.phase === 'done' || isStopping(other) || (!needsHealth && hasStarted(other))),
+        .every((other) => isUp(other) || (!needsHealth && hasStarted(other))),
     );
   }
 
@@ -208,14 +242,15 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
   }
 
   async function advance(): Promise<Task | undefined> {
+    await allEnded(inPhase('pending').filter(mayStart).filter(isIndependent).map(enter));
     for (const task of inPhase('pending')) if (mayStart(task)) await enter(task);
-    const judge = await observe(client, namespace, options);
+    const judge = await observe(client, plan, options);
     for (const task of inPhase('seeding', 'rolling')) {
       const { seed, workload } = task.unit;
       const seeding = task.phase === 'seeding' ? seed?.job : undefined;
       const verdict = seeding
         ? judge(seeding, {})
-        : await withGrowth(judge(workload, expectationOf(task.unit, options.installed)), task.unit);
+        : await withGrowth(judge(workload, expectationOf(task.unit, options)), task.unit);
       if (verdict.state !== task.verdict.state || verdict.pod?.metadata.uid !== task.verdict.pod?.metadata.uid)
         task.stateSinceMs = computer().nowMs();
       task.verdict = verdict;
@@ -236,12 +271,15 @@ export async function rollOut(client: Client, plan: Plan, options: RolloutOption
   for (const [task, verdict] of settled)
     if (verdict !== null && dependenciesOf(task).every((other) => settled.get(other) !== null)) finish(task, verdict);
   if (inPhase('pending').length === 0) return null;
+  await pullBeforeStopping(client, plan, options);
 
   function pollMs(): number {
     if (inPhase('pending').some(mayStart)) return 0;
     return tasks.some(({ phaseSinceMs }) => computer().nowMs() - phaseSinceMs < earlyMs) ? earlyPollMs : latePollMs;
   }
-  return until<Failure | null>({ pollMs }, async () => {
+  const workloadKinds = new Map(plan.units.map(({ workload: { apiVersion, kind } }) => [kind, { apiVersion, kind }]));
+  const watched = [...workloadKinds.values(), podKind].map((kind) => ({ ...kind, namespace: plan.namespace }));
+  return untilChanged<Failure | null>(client, watched, { pollMs }, async () => {
     const failed = await advance();
     if (failed !== undefined)
       return {
@@ -278,7 +316,7 @@ function settledVerdict(
   if (task.needsSeed || forced.includes(name) || stopFirst.get(name)?.length) return null;
   if (outdatedPolicyOf(task.unit, installed) !== undefined) return null;
   if (growing.some(({ metadata }) => claimsNamedBy(workload).includes(metadata.name))) return null;
-  // The cast is safe, because `unchanged` never contains a Job.
+  if (workload.kind === 'Job') return { state: 'done', text: 'completed earlier' };
   const live = findIn(installed, workload) as Deployment;
   if (stoppedReplicasOf(live) !== undefined || !podsOf(live, pods).every(mayRun)) return null;
   const verdict = withOldPods(rolloutVerdict(live, [], pods), live, pods);
@@ -328,10 +366,11 @@ function hasFailed({ unit, verdict: { state }, phaseSinceMs, stateSinceMs }: Tas
   return state === 'stuck' && lastedMs > patienceMs;
 }
 
-const expectationOf = (unit: Unit, installed: readonly KubeObject[]): Expectation => ({
+const expectationOf = (unit: Unit, { installed, pods }: RolloutOptions): Expectation => ({
   restarts: unit.expectsRestarts,
   serves: isPublic(unit),
   before: findIn(installed, unit.workload),
+  podsBefore: pods,
 });
 
 /** Whether a claim must be filled from the image, which happens only before a service mounts it for the first time. */
@@ -344,12 +383,14 @@ export function needsSeed({ seed, workload }: Unit, installed: readonly KubeObje
 
 async function observe(
   client: Client,
-  namespace: string,
+  { namespace, units }: Plan,
   { onPods }: RolloutOptions,
 ): Promise<(workload: Manifest, expected: Expectation) => Verdict> {
   // Owners first, so that what they own is at least as new.
-  const [deployments, jobs] = await Promise.all([
+  const hasGlobal = units.some(({ workload }) => isDaemonSet(workload));
+  const [deployments, daemonSets, jobs] = await Promise.all([
     client.list<Deployment>(kinds.deployment, { namespace }),
+    hasGlobal ? client.list<Deployment>(kinds.daemonSet, { namespace }) : { items: [] },
     client.list<Job>(kinds.job, { namespace }),
   ]);
   const [sets, pods] = await Promise.all([
@@ -358,7 +399,7 @@ async function observe(
   ]);
   await onPods?.(pods.items);
   return (workload, expected) => {
-    const deployment = findIn(deployments.items, workload),
+    const deployment = findIn([...deployments.items, ...daemonSets.items], workload),
       job = findIn(jobs.items, workload);
     if (deployment !== undefined)
       return withOldPods(rolloutVerdict(deployment, sets.items, pods.items, expected), deployment, pods.items);

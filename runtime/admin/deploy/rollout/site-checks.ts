@@ -2,7 +2,6 @@
 
 import { sameContent } from '../../../../cluster/canonical.ts';
 import { messageOf } from '../../../../cluster/error-message.ts';
-import { at } from '../../../../cluster/objects/fields.ts';
 import { routesOf } from '../../../../cluster/objects/network/ingress.ts';
 import {
   checkOff,
@@ -25,6 +24,7 @@ import type { Clock } from '../../../client/waiting.ts';
 import { findIn, isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
 import type { Situation } from '../situation.ts';
 import { runsIn } from '../translate/workload.ts';
+import { isServer, wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
 
 export interface CheckedSite {
   readonly host: string;
@@ -33,6 +33,8 @@ export interface CheckedSite {
   /** The Ingress that serves the host before the deployment. */
   readonly oldIngress: KubeObject | undefined;
   readonly answeredBefore?: boolean;
+  /** When the command last changed what requests reach, on the monotonic clock (default: just now). */
+  readonly reroutedAtMs?: number;
   /** What came between the two visits, as a verdict calls it (default: `this deployment`). */
   readonly occasion?: string;
 }
@@ -62,7 +64,7 @@ const briefPatienceMs = 5_000;
 const pollMs = 1_000;
 /** Poll a broken site slowly, so that our requests don't push the cause of the error out of the tail of its log. */
 const brokenPollMs = 6_000;
-/** The delay before the first check, so that nodes have stopped routing requests to the old pods. */
+/** The time from a change of the routes to the first check, so that no answer comes by the old ones. */
 const settleMs = 500;
 const quietTries = 7;
 const visitsAtOnce = 8;
@@ -85,8 +87,7 @@ export function sitesToCheck(
   changesPods: boolean,
 ): CheckedSite[] {
   const old = installed.filter((object) => object.kind === 'Ingress' && isOurs(object));
-  const runs = (workload: object): boolean =>
-    at(workload, 'kind') === 'Deployment' && at(workload, 'spec.replicas') !== 0;
+  const runs = (workload: object): boolean => isServer(workload) && !wantsNoPods(workload);
   const planned = plan.units
     .filter(({ workload }) => runs(workload))
     .flatMap(({ network }) => network.filter(({ kind }) => kind === 'Ingress')) as unknown as KubeObject[];
@@ -163,7 +164,8 @@ async function awaitVerdict(
   step: (text: string) => void,
   deadlineMs: number | undefined,
 ): Promise<SiteVerdict> {
-  if (site.answeredBefore === true) await clock.sleep(settleMs);
+  const unsettledMs = site.reroutedAtMs === undefined ? settleMs : site.reroutedAtMs + settleMs - clock.nowMs();
+  if (site.answeredBefore === true && unsettledMs > 0) await clock.sleep(unsettledMs);
   let tries = 0;
   let pauseMs = pollMs;
   let stalledMs = 0;

@@ -35,6 +35,7 @@ export function settingsIn(file: string): Setting[] | undefined {
     if (!stats.isFile() || stats.size > fileBytesMax) return undefined;
     return parseAllDocuments(readFileSync(file, 'utf8'), { merge: true, uniqueKeys: false })
       .flatMap((document) => Object.entries(fieldsOf(contentOf(document))))
+      .map(([section, value]) => [section === 'jobs' ? 'services' : section, value] as const)
       .filter(([section]) => section === 'services' || sections.includes(section))
       .flatMap(([section, value]) => leavesOf([section], value));
   } catch {

@@ -3,14 +3,15 @@
 import { needsShoal, mayUseShoal, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
+import { gpuLimitsOf } from './gpus.ts';
 import { hiddenValuesOf, literal } from './hidden-values.ts';
 import { secondsOf } from './project.ts';
 import type { Healthcheck, Resources } from './project.ts';
 import { securityContextOf } from './security.ts';
+import { drainLimits } from '../../../../cluster/limits/drain.ts';
 import { signalNumbers } from '../../../../cluster/objects/values/signals.ts';
 
-/** A stopping pod keeps serving until every node and proxy has dropped it. */
-export const drainSeconds = 5;
+export const drainSeconds = drainLimits.seconds;
 /** Without a health check or a port, this is how long a new pod gets before it takes over. */
 const warmUpSeconds = 5;
 
@@ -45,7 +46,10 @@ export function containerOf(context: ServiceContext): { container: object; objec
     env: unlessEmpty(
       variables.filter((each) => !fitsSecret(each)).map(([name, value]) => ({ name, value: literal(value) })),
     ),
-    resources: unlessEmpty({ limits: quantitiesOf(limits), requests: quantitiesOf(requests) }),
+    resources: unlessEmpty({
+      limits: unlessEmpty({ ...quantitiesOf(limits), ...gpuLimitsOf(context) }),
+      requests: quantitiesOf(requests),
+    }),
     securityContext: securityContextOf(context),
     stdin: service.stdin_open,
     tty: service.tty,

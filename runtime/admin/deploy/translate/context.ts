@@ -57,6 +57,8 @@ export interface Surroundings {
   /** Some node has no pod network, so its peer relays connections. */
   readonly isRelayed?: boolean | undefined;
   readonly hasOneNode?: boolean;
+  /** The node's /dev/dri and /dev/kfd files that belong to GPUs. Undefined if the node isn't known. */
+  gpuFilesOn?(node: string): readonly string[] | undefined;
   readonly isPreview?: boolean | undefined;
   /** The objects are for a simulation, which has no ingress and no visitors, so Traefik's labels aren't read. */
   readonly isSimulated?: boolean;

@@ -19,6 +19,14 @@ export interface Notes {
    * The process limits from the compose file. Absent if the cluster didn't support them when the service was deployed.
    */
   readonly limits?: ProcessLimits | undefined;
+  /** Set if it is one of Compose's jobs. With `scheduled`, `compose run` may not start it. */
+  readonly job?: 'manual' | 'scheduled' | undefined;
+  /** The label of the service that it is a `pre_start` hook of. */
+  readonly hookOf?: string | undefined;
+  /** For a hook: its service must not run meanwhile. */
+  readonly stopsService?: true | undefined;
+  /** Of the containers and volumes of a service and its hooks, on each of them. */
+  readonly startHash?: string | undefined;
   /** Of a Job's spec. */
   readonly hash?: string | undefined;
   /** Where each copied file or folder came from, by its path in the container. Release 0.5.0 noted none. */

@@ -262,6 +262,10 @@ function read(
   const remedy = key === 'volumes' ? 'create it, or use a named volume for data' : 'create it';
   const isOutside = key === 'volumes' && !path.startsWith(context.surroundings.directory) && !path.endsWith('.sock');
   const problem = typeof found === 'string' ? found : `${path} is missing or has no files; ${remedy}`;
-  context.refuse(key, isOutside ? `${problem}. If it is on a node, ${tieAdvice}` : problem, path);
+  context.refuse(
+    key,
+    isOutside ? `${problem}. If it is on a node, ${tieAdvice}, or set deploy.mode: global` : problem,
+    path,
+  );
   return [];
 }

@@ -9,7 +9,7 @@ import { hashOf, objectName } from './context.ts';
 import type { FolderKind, LocalFile, Surroundings } from './context.ts';
 import { copyTargetsOf, dataMountsOf, notesOf } from './deployed.ts';
 import { cleanPath, isBelow, isSystemFolder, pathFrom } from './paths.ts';
-import { nodeOf } from './placement.ts';
+import { hasNodeFiles } from './placement.ts';
 import { isUnnamed } from './project.ts';
 import type { ComposeService, Folder, Mount, Project } from './project.ts';
 
@@ -126,13 +126,13 @@ function heldFolders(
   return held;
 }
 
-/** A service that is tied to a node gets that node's files at an absolute path outside the project. */
+/** A service that is global or tied to a node gets its node's files at an absolute path outside the project. */
 export const isOfNode = (
   service: ComposeService,
   { source = '' }: Mount,
   { absolutePaths, directory }: Surroundings,
 ): boolean =>
-  nodeOf(service) !== undefined &&
+  hasNodeFiles(service) &&
   absolutePaths?.has(source) === true &&
   !source.endsWith('.sock') &&
   resolve(source) !== directory &&

@@ -11,6 +11,7 @@ import { concurrentWritersAnnotation } from '../../../../cluster/state/volumes/e
 import { objectName, unlessEmpty } from './context.ts';
 import type { Findings, Manifest } from './context.ts';
 import { containerIn, containersPath, guestsOf, notesAnnotation, notesOf, volumesPath } from './deployed.ts';
+import { gpuNeedsOfBoth, gpuPlacementOf } from './gpus.ts';
 import { networkOwnerOf } from './project.ts';
 import type { Project } from './project.ts';
 import type { Seed } from './seed.ts';
@@ -97,6 +98,7 @@ function joined(owner: Unit, guest: Unit): Unit {
       ...own,
       [finishOnSuccessAnnotation]: undefined,
       [concurrentWritersAnnotation]: undefined,
+      ...gpuNeedsOfBoth(own, added),
       [devicesAnnotation]:
         [...new Set([own, added].flatMap((each) => each?.[devicesAnnotation] ?? []))].join() || undefined,
     },
@@ -120,6 +122,7 @@ function joined(owner: Unit, guest: Unit): Unit {
     after: [...owner.after, ...guest.after],
     unhealthyAfterSeconds: (owner.unhealthyAfterSeconds ?? 0) + (guest.unhealthyAfterSeconds ?? 0) || undefined,
     node: owner.node ?? guest.node,
+    gpuKey: owner.gpuKey ?? guest.gpuKey,
     seed: joinedSeed([owner.seed ?? [], guest.seed ?? []].flat(), workload),
   };
 }
@@ -133,6 +136,7 @@ function joinedSeed(seeds: readonly Seed[], workload: Manifest): Seed | undefine
     ...Object.fromEntries(
       ['nodeSelector', 'affinity'].map((field) => [`${specPath}.${field}`, at(workload, `${specPath}.${field}`)]),
     ),
+    'spec.template.metadata': unlessEmpty({ annotations: unlessEmpty(gpuPlacementOf(workload)) }),
     [containersPath]: all(containersPath).map((each, index) => ({ ...fieldsOf(each), name: `seed${index || ''}` })),
     [volumesPath]: distinct([
       ...all(volumesPath),

@@ -10,22 +10,24 @@ const inService = (text: string): readonly string[] => under('services.*', text)
 
 /** The compose keys that Shoal translates, or that Compose has already applied. */
 export const handled: ReadonlySet<string> = new Set([
-  ...paths('name version'),
+  ...paths('name version jobs'),
   ...under('volumes.*', 'name external driver_opts'),
   ...under('networks.*', 'name external internal'),
   ...under('secrets.*', 'name external file environment'),
   ...under('configs.*', 'name external file environment content'),
   ...inService(`
     image build pull_policy platform profiles entrypoint command environment env_file working_dir user
-    group_add labels label_file annotations restart scale stop_grace_period post_start.command
+    group_add labels label_file annotations restart scale stop_grace_period pre_start post_start.command
     pre_stop.command expose network_mode links container_name hostname extra_hosts dns_search dns_opt tmpfs shm_size
     cpus mem_limit mem_reservation privileged read_only cap_add cap_drop security_opt sysctls init pid
     ipc stdin_open tty networks.*.aliases stop_signal devices deploy.placement.constraints pids_limit ulimits cpu_shares`),
-  ...under('services.*.ports', 'target published host_ip protocol'),
+  ...inService('gpus runtime deploy.resources.reservations.devices logging volumes.bind.selinux'),
+  ...under('services.*.ports', 'target published host_ip protocol mode'),
   ...under('services.*.depends_on.*', 'condition required restart'),
   ...under('services.*.healthcheck', 'test disable interval timeout retries start_period'),
   ...inService('secrets configs').flatMap((parent) => under(parent, 'source target uid gid mode')),
   ...under('services.*.volumes', 'type source target read_only tmpfs.size volume.nocopy volume.subpath'),
+  ...inService('volumes.bind.propagation deploy.placement.max_replicas_per_node'),
   ...under(
     'services.*.deploy',
     'mode endpoint_mode labels replicas restart_policy.condition restart_policy.max_attempts',
@@ -37,31 +39,29 @@ export const handled: ReadonlySet<string> = new Set([
   ),
 ]);
 
+/**
+ * These change nothing that the application or its user relies on, so they get no warning. Each is in the table "Keys
+ * without effect" of docs/reference/deploying.md.
+ */
+export const withoutEffect: ReadonlySet<string> = new Set([
+  ...inService('attach develop healthcheck.start_interval volumes.consistency ports.name ports.app_protocol'),
+  ...paths('networks.*.attachable networks.*.labels volumes.*.labels secrets.*.labels configs.*.labels'),
+]);
+
 /** Values that ask for what happens anyway. */
 const defaults: Readonly<Record<string, string | true>> = {
-  'services.*.attach': true,
   'services.*.volumes.bind.create_host_path': true,
   'volumes.*.driver': 'local',
   'networks.*.driver': 'bridge',
-  'services.*.ports.mode': 'ingress',
-  'services.*.runtime': 'runc',
 };
 
 const explained = (...rows: readonly (readonly [readonly string[], string])[]): ReadonlyMap<string, string> =>
   new Map(rows.flatMap(([keys, text]) => keys.map((key) => [key, text] as const)));
 
-/** The application works without these. */
+/** The application works without these, but differently. */
 const ignored = explained(
-  [inService('logging'), 'the nodes keep and rotate logs; read them with `shoal compose logs`'],
-  [under('services.*.deploy.placement', 'preferences max_replicas_per_node'), 'replicas are spread over the nodes'],
-  [inService('healthcheck.start_interval'), 'a new container is checked every second until it is ready'],
-  [inService('develop attach'), '`up` always detaches, and watches no files'],
+  [inService('deploy.placement.preferences'), 'the cluster chooses among the nodes that meet the constraints'],
   [inService('volumes.bind.create_host_path'), 'a missing folder that a service may write to becomes a new volume'],
-  [inService('ports.mode'), 'every node publishes the port; see x-shoal.client_address'],
-  [
-    inService('volumes.consistency volumes.bind.selinux'),
-    'the service gets a copy or a volume, and no file is relabelled',
-  ],
   [inService('blkio_config'), 'projects share a disk by their weights on nodes that have `--io-cost on`'],
   [inService('dns'), "outside names go to the nodes' resolvers"],
   [
@@ -77,9 +77,8 @@ const ignored = explained(
   [
     [
       ...inService('domainname volumes.tmpfs.mode networks.*.priority networks.*.gw_priority'),
-      ...inService('ports.name ports.app_protocol depends_on.*.* healthcheck.* secrets.* configs.*'),
-      ...paths('volumes.*.labels secrets.*.labels configs.*.labels'),
-      ...under('networks.*', 'attachable labels driver driver_opts ipam enable_ipv4 enable_ipv6'),
+      ...inService('depends_on.*.* healthcheck.* secrets.* configs.*'),
+      ...under('networks.*', 'driver driver_opts ipam enable_ipv4 enable_ipv6'),
     ],
     'the cluster has no such setting',
   ],
@@ -88,13 +87,13 @@ const ignored = explained(
 const byHand = 'remove it, or add it to the manifests of `shoal deploy --print` and apply those yourself';
 
 const refused = explained(
-  [
-    inService('device_cgroup_rules gpus deploy.resources.reservations.devices'),
-    `name the device under \`devices\` instead, or ${byHand}`,
-  ],
-  [inService('runtime'), `this needs a RuntimeClass; ${byHand}`],
+  [inService('device_cgroup_rules'), `name the device under \`devices\` instead, or ${byHand}`],
   [inService('volumes_from'), 'list the named volumes under `volumes` in both services instead'],
   [inService('external_links'), 'remove it, and reach a service of another project as SERVICE.PROJECT'],
+  [
+    inService('deploy.resources.reservations.generic_resources'),
+    'nodes offer no such resources; for a GPU, write `gpus: all` instead',
+  ],
   [inService('use_api_socket'), "pods can't control Docker; remove it"],
   [
     inService('mac_address networks.*.mac_address networks.*.ipv4_address networks.*.ipv6_address'),
@@ -103,11 +102,11 @@ const refused = explained(
   [under('volumes.*', 'driver'), 'create a PersistentVolumeClaim for it, and mark the volume `external: true`'],
 );
 
-const known = [...handled, ...ignored.keys(), ...refused.keys()];
+const known = [...handled, ...withoutEffect, ...ignored.keys(), ...refused.keys()];
 
 export function checkKeys(project: object, findings: Findings): void {
   function visit(value: unknown, pattern: string, key: string): void {
-    if (handled.has(pattern) || defaults[pattern] === value) return;
+    if (handled.has(pattern) || withoutEffect.has(pattern) || defaults[pattern] === value) return;
     if (isUnset(value) && defaults[pattern] !== true) return;
     const reason = ignored.get(pattern);
     if (reason !== undefined) return findings.warn(key, `ignored: ${reason}`);

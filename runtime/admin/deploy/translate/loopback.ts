@@ -5,6 +5,7 @@ import { liveWorkloadOf, objectName } from './context.ts';
 import type { ServiceContext } from './context.ts';
 import { containerIn } from './deployed.ts';
 import { nodeOf } from './placement.ts';
+import { isGlobal } from './project.ts';
 
 export interface HostPort {
   readonly hostIP: string;
@@ -28,13 +29,16 @@ export function loopbackPortsOf(context: ServiceContext): HostPort[] {
     surroundings.original?.isGone !== false;
   // Release 0.5.0 published none, and its services must not restart unasked.
   const mayAdd = live === undefined || hasThem || surroundings.renews;
-  const isNear = surroundings.hasOneNode || (nodeOf(service) !== undefined && nodeOf(service) === nodeOf(onHost));
+  const isNear =
+    surroundings.hasOneNode ||
+    isGlobal(service) ||
+    (nodeOf(service) !== undefined && nodeOf(service) === nodeOf(onHost));
 
   return (service.ports ?? []).flatMap(({ target, published = '0', host_ip: hostIP = '', protocol = 'tcp' }) => {
     if (!isOnLoopback(hostIP)) return [];
     const hostPort = Number.parseInt(published, 10);
     const warn = (text: string): void => context.warn('ports', `${hostIP}:${hostPort} ${text}`);
-    const forward = `kubectl -n ${objectName(project.name)} port-forward deployment/${objectName(name)} ${target}`;
+    const forward = `kubectl -n ${objectName(project.name)} port-forward ${isGlobal(service) ? 'daemonset' : 'deployment'}/${objectName(name)} ${target}`;
     if (!isWanted || !hostPort || hostIP === '::1')
       warn(`is not published; reach it with \`${forward}\`, or set x-shoal.domain in place of a proxy on the host`);
     else if (!mayAdd) warn(`is not published; if ${client} needs it, deploy ${name} with --force-recreate`);

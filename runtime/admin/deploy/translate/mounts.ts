@@ -13,10 +13,12 @@ import type { Mount } from './project.ts';
 import { isUnnamed } from './project.ts';
 import { scratchOf } from './volumes.ts';
 import { scratchAnnotation } from '../../../../cluster/objects/records/projects/stray-databases.ts';
+import { checkPropagation, propagationOf } from './node-files.ts';
 
 export function mountsOf(context: ServiceContext): Mounted {
   const { volumes = [], read_only: isReadOnly } = context.service;
   const files = filesOf(context);
+  checkPropagation(context);
   const ofNode = volumes.filter(({ type }) => type === 'node');
   const isKept = (path: string): boolean => volumes.some((mount) => isNamed(mount) && mount.target === cleanPath(path));
   for (const { type, target } of volumes) {
@@ -46,10 +48,11 @@ export function mountsOf(context: ServiceContext): Mounted {
     mounts: [
       ...volumes.filter(isNamed).map((mount) => ({ ...volumeMountOf(mount), readOnly: mount.read_only })),
       ...scratch.map(({ target }, index) => ({ name: `scratch-${index}`, mountPath: target })),
-      ...ofNode.map(({ target, read_only: readOnly }, index) => ({
+      ...ofNode.map((mount, index) => ({
         name: `node-${index}`,
-        mountPath: target,
-        readOnly,
+        mountPath: mount.target,
+        readOnly: mount.read_only,
+        mountPropagation: propagationOf(mount),
       })),
       ...files.mounts,
     ],

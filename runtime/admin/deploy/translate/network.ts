@@ -33,6 +33,10 @@ import { isDomain } from './label-routes.ts';
 import { backendNamed, sharedSiteOf, signInPortsOf, siteKeys, siteOf } from './site.ts';
 import type { TranslatedSite } from './site.ts';
 import { ingressNames, regexpPaths, wholeSegmentPaths } from '../../../../cluster/objects/network/ingress.ts';
+import { isJob } from './project.ts';
+import { isTemplate } from './swarm.ts';
+import { isInRange } from '../../../../cluster/objects/values/port-ranges.ts';
+import { withRangesJoined } from './port-ranges.ts';
 
 interface PortNumber {
   readonly port: number;
@@ -85,26 +89,45 @@ export function reachOf(context: ServiceContext): Reach {
   const routed = routedSiteOf(context, (given) => webPortOf(context, given, distinct, 'labels'));
   const wanted = publishedOf(context, domains.length > 0 || routed !== undefined);
   const viaIngress = wanted.find((each) => context.surroundings.ingressHasPort80 && portName(each) === 'tcp-80');
-  if (viaIngress !== undefined)
-    context.warn('ports', "80 is the Ingress controller's, which passes on the requests that match no domain");
+  // A file with a domain or routers asks for a proxy. This one doesn't, so its service may trust private addresses.
+  if (viaIngress !== undefined) context.warn('ports', proxyWarning);
   const otherWebPort = routed?.ports[0] ?? (viaIngress && Number(viaIngress.targetPort));
   const webPort = domains.length > 0 ? webPortOf(context, port, distinct, 'x-shoal.port') : otherWebPort;
   const containerPorts = webPort === undefined ? [] : [{ name: webPortName, containerPort: webPort, protocol: 'TCP' }];
-  const published = wanted
-    .filter((each) => each !== viaIngress)
-    .map((each): Published => {
-      const { protocol } = each,
-        containerPort = Number(each.targetPort);
-      // A container's port can have only one name.
-      if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol))
-        return each;
-      containerPorts.push({ name: portName(each), containerPort, protocol });
-      return { ...each, targetPort: portName(each) };
-    });
+  const published = withRangesJoined(
+    context,
+    wanted.filter((each) => each !== viaIngress),
+  ).map((each): Published => {
+    const { protocol } = each,
+      containerPort = Number(each.targetPort);
+    if (each.lastPort !== undefined) return each;
+    // A container's port can have only one name.
+    if (containerPorts.some((other) => other.containerPort === containerPort && other.protocol === protocol))
+      return each;
+    containerPorts.push({ name: portName(each), containerPort, protocol });
+    return { ...each, targetPort: portName(each) };
+  });
   const isWebPublished = wanted.some(({ targetPort, protocol }) => targetPort === webPort && protocol === 'TCP');
   const paths = checkedPathsOf(context);
   const site = (paths.length > 0 ? sharedSiteOf : siteOf)(context, domains, { webPort, isPublished: isWebPublished });
-  return { domains, paths, site, routed, webPort, published, containerPorts, ports: distinct };
+  return {
+    domains,
+    paths,
+    site,
+    routed,
+    webPort,
+    published,
+    containerPorts,
+    ports: withoutRanges(distinct, published),
+  };
+}
+
+/** Keeps only the first port of each range. A service's name leads to all its ports anyway. */
+function withoutRanges(ports: readonly PortNumber[], published: readonly Published[]): PortNumber[] {
+  const tails = published.flatMap(({ port, lastPort, protocol }) =>
+    lastPort ? { port: port + 1, lastPort, protocol } : [],
+  );
+  return ports.filter((each) => !tails.some((tail) => isInRange(tail, each)));
 }
 
 const portOf = (text: string): PortNumber => ({
@@ -129,10 +152,10 @@ function webPortOf(
 }
 
 const proxyWarning =
-  "every request comes from the proxy's private address, an outsider's too; the client's is in X-Forwarded-For";
+  "80 is served through the Ingress controller, so outsiders too come from a private address; if the service trusts those, have it read the client's from X-Forwarded-For";
 
 export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifest[] {
-  const { domains, site, webPort, published } = reach;
+  const { site, webPort, published } = reach;
   const service = (metadata: Manifest['metadata'], spec: object): Manifest => ({
     apiVersion: 'v1',
     kind: 'Service',
@@ -145,11 +168,9 @@ export function networkObjectsOf(context: ServiceContext, reach: Reach): Manifes
   });
   objects.push(...publishingServicesOf(context, published));
   if (reach.routed !== undefined) {
-    context.warn('labels', proxyWarning);
     objects.push(...reach.routed.objects);
   } else if (webPort !== undefined) {
     const port = backendOf(context, context.name).service.port.name;
-    context.warn(domains.length > 0 ? 'x-shoal.domain' : 'ports', proxyWarning);
     objects.push(
       service(
         { ...metadataOf(context, '-ingress'), annotations: site.serviceAnnotations },
@@ -221,7 +242,7 @@ function namesOf(context: ServiceContext): string[] {
       .map(objectName),
   );
   const others = [service.container_name, service.hostname, ...aliases, ...linked].flatMap((each) => each ?? []);
-  return [name, ...others.filter((each) => !taken.has(objectName(each)))];
+  return [name, ...others.filter((each) => !taken.has(objectName(each)) && !isTemplate(each))];
 }
 
 const backendOf = (context: ServiceContext, name: string): ReturnType<typeof backendNamed> =>
@@ -263,7 +284,9 @@ function policyOf(context: ServiceContext, { published, webPort, routed }: Reach
   const runs = { [managedByLabel]: manager, [runOfLabel]: objectName(context.name) };
   const selected = [
     { metadata: metadataOf(context), matchLabels: selectorOf(context.name) },
-    ...(at(service, 'x-shoal.schedule') ? [{ metadata: metadataOf(context, '-runs'), matchLabels: runs }] : []),
+    ...(at(service, 'x-shoal.schedule') || isJob(service)
+      ? [{ metadata: metadataOf(context, '-runs'), matchLabels: runs }]
+      : []),
   ];
   const policy = (spec: object): Manifest[] =>
     selected.map(({ metadata, matchLabels }) => ({
@@ -278,15 +301,25 @@ function policyOf(context: ServiceContext, { published, webPort, routed }: Reach
   }
   const own = networksOf(service).map((name) => project.networks?.[name] ?? {});
   if (own.length === 0) return [];
-  if (own.some(({ external }) => external === true)) {
+  const externalCount = own.filter(({ external }) => external === true).length;
+  // A service with routers needs one external network just to meet Traefik.
+  if (externalCount > (routed === undefined ? 0 : 1))
     context.warn('networks', 'on an external network, the services of other projects are named SERVICE.PROJECT');
-    return [];
-  }
   // A service of another profile may be running, or be started by `run`.
   const all = Object.entries({ ...project.services, ...context.surroundings.otherServices }).filter(
     ([, other]) => networksOf(other).length > 0,
   );
   const neighbours = all.filter(([, other]) => networksOf(other).some((name) => networksOf(service).includes(name)));
+  if (externalCount > 0) {
+    // No policy can name all who may be on that network, such as a proxy on another node's host network.
+    const strangers = all.filter((each) => !neighbours.includes(each)).map(([name]) => name);
+    if (strangers.length > 0)
+      context.warn(
+        'networks',
+        `since it is on an external network, it is also open to ${strangers.join(', ')}; if it must not be, move it to a project of its own`,
+      );
+    return [];
+  }
   const isInternal = own.every(({ internal }) => internal === true);
   if (neighbours.length === all.length && !isInternal) return [];
   const values = neighbours.map(([name]) => objectName(name)).sort();
@@ -295,7 +328,7 @@ function policyOf(context: ServiceContext, { published, webPort, routed }: Reach
   }));
   const peers = [...siblings, ...joinersOf(context)];
   const ports = unlessEmpty([
-    ...published.map(({ targetPort: port, protocol }) => ({ port, protocol })),
+    ...published.map(({ targetPort: port, lastPort: endPort, protocol }) => ({ port, endPort, protocol })),
     ...(webPort === undefined ? [] : [{ port: webPortName, protocol: 'TCP' }]),
   ]);
   return policy({

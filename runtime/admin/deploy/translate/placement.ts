@@ -1,15 +1,20 @@
 // Where a service may run, and the devices of its node.
 
+import { cdiNamePattern } from '../../../../cluster/objects/kinds/gpu-requests.ts';
 import { devicesAnnotation } from '../../../../cluster/objects/records/projects/compose-annotations.ts';
 import { volumeGroupOf, volumesOf } from './claims.ts';
 import { needsShoal, managedByLabel, manager, mayUseShoal, objectName, serviceLabel, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
+import { deviceEntriesOf, isGpuFile } from './gpu-keys.ts';
+import type { DeviceEntry } from './gpu-keys.ts';
+import { hasTiedGpuFiles } from './gpus.ts';
 import type { ComposeService } from './project.ts';
+import { isGlobal } from './project.ts';
 
 export const hostnameLabel = 'kubernetes.io/hostname';
 
 /** Shoal keeps the pods of a claim on one node by itself. The pod affinity is for manifests that are taken elsewhere. */
-export function placementOf(context: ServiceContext): object {
+export function placementOf(context: ServiceContext, podAntiAffinity?: object): object {
   const { service, project, surroundings } = context;
   const [os, asked] = service.platform?.split('/') ?? ['linux'];
   if (os !== 'linux')
@@ -52,6 +57,7 @@ export function placementOf(context: ServiceContext): object {
         surroundings.isPortable && sharers.length > 1
           ? { preferredDuringSchedulingIgnoredDuringExecution: [preference] }
           : undefined,
+      podAntiAffinity,
     }),
   };
 }
@@ -62,21 +68,22 @@ export const nodeOf = (service: ComposeService): string | undefined =>
     .flatMap((text) => requirementOf(text) ?? [])
     .find(({ key, operator }) => key === hostnameLabel && operator === 'In')?.values[0];
 
+/** Whether the service's nodes are known, so that it can use their files and devices. */
+export const hasNodeFiles = (service: ComposeService): boolean => isGlobal(service) || nodeOf(service) !== undefined;
+
 export const tieAdvice = 'tie the service to a node with deploy.placement.constraints: [node.hostname == NAME]';
 
-/** The pod's annotation for its devices, and the volume that allows them. */
+/** The pod's annotation for its devices other than GPUs, and the volume that allows them. */
 export function devicesOf(context: ServiceContext): { annotations: object; volumes: object[] } {
-  const devices = (context.service.devices ?? []).map((device) => {
-    const [source = '', target = source, permissions = 'rwm'] =
-      typeof device === 'string' ? device.split(':') : [device.source, device.target, device.permissions];
-    const entry = `${source}:${target || source}:${permissions || 'rwm'}`;
+  const isGpu = ({ source, text }: DeviceEntry): boolean =>
+    cdiNamePattern.test(source) || (isGpuFile(text) && !hasTiedGpuFiles(context, context.name));
+  const devices = deviceEntriesOf(context.service).flatMap((entry) => (isGpu(entry) ? [] : entry.text));
+  for (const entry of devices)
     if (!/^\/dev\/[^:,]+:\/[^:,]+:[rwm]{1,3}$/.test(entry) || entry.includes('..'))
       context.refuse('devices', `expected a device such as /dev/ttyUSB0:/dev/ttyUSB0:rw, not "${entry}"`);
-    return entry;
-  });
   if (devices.length === 0) return { annotations: {}, volumes: [] };
   const isOnEveryNode = devices.every((entry) => /^\/dev\/(net\/tun|fuse):/.test(entry));
-  if (nodeOf(context.service) === undefined && !isOnEveryNode)
+  if (!hasNodeFiles(context.service) && !isOnEveryNode)
     context.refuse('devices', `devices belong to one node; ${tieAdvice}`);
   else if (!mayUseShoal(context.surroundings)) context.refuse('devices', needsShoal);
   return {

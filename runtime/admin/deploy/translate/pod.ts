@@ -8,9 +8,11 @@ import {
 import { nameError } from '../../../../cluster/objects/values/names.ts';
 import { needsShoal, mayUseShoal, objectName, unlessEmpty } from './context.ts';
 import type { ServiceContext } from './context.ts';
-import { nodeOf, placementOf, tieAdvice } from './placement.ts';
+import { hasNodeFiles, placementOf, tieAdvice } from './placement.ts';
+import { antiAffinityOf } from './replica-limit.ts';
 import { networkOwnerOf } from './project.ts';
 import { idOf } from './security.ts';
+import { isTemplate } from './swarm.ts';
 
 /** `isAlone`: the service has a single replica. */
 export function podSettingsOf(context: ServiceContext, isAlone: boolean): object {
@@ -25,7 +27,7 @@ export function podSettingsOf(context: ServiceContext, isAlone: boolean): object
   // With its own name as its host name, a container reaches itself by that name before it is ready.
   const hostname = service.hostname ?? (isAlone ? objectName(context.name) : undefined);
   return {
-    hostname: hostNetwork || hostname === undefined ? undefined : hostnameOf(context, hostname),
+    hostname: hostNetwork || hostname === undefined || isTemplate(hostname) ? undefined : hostnameOf(context, hostname),
     hostNetwork,
     hostPID,
     hostIPC: isHosts(context, 'ipc', ['private', 'shareable']),
@@ -47,7 +49,7 @@ export function podSettingsOf(context: ServiceContext, isAlone: boolean): object
         Object.entries(service.sysctls ?? {}).map(([name, value]) => ({ name, value: String(value) })),
       ),
     }),
-    ...placementOf(context),
+    ...placementOf(context, antiAffinityOf(context)),
     // Variables such as DB_PORT=tcp://… would be mistaken for the application's settings.
     enableServiceLinks: false,
     automountServiceAccountToken: false,
@@ -90,7 +92,7 @@ export function hostGatewayOf(context: ServiceContext): object {
   for (const name of names.filter((each) => !isHostsName(each)))
     context.refuse('extra_hosts', `"${name}" is not a host name`);
   if (!mayUseShoal(context.surroundings)) context.refuse('extra_hosts', `host-gateway: ${needsShoal}`);
-  else if (nodeOf(context.service) === undefined)
+  else if (!hasNodeFiles(context.service))
     context.warn(
       'extra_hosts',
       `host-gateway is whichever node runs the service; if it must be a certain one, ${tieAdvice}`,

@@ -8,6 +8,8 @@ type Numeric = number | string;
 export interface Project {
   readonly name: string;
   readonly services: Named<ComposeService>;
+  /** derived-services.ts turns these into services. */
+  readonly jobs?: Named<ComposeService & { readonly name?: string; readonly triggers?: Triggers }>;
   readonly volumes?: Named<Volume>;
   readonly networks?: Named<{ readonly name?: string; readonly internal?: boolean; readonly external?: boolean }>;
   readonly secrets?: Named<FileSource>;
@@ -55,6 +57,12 @@ export interface ComposeService {
   readonly healthcheck?: Healthcheck;
   readonly stop_signal?: string;
   readonly stop_grace_period?: string;
+  /** derived-services.ts turns these into services. */
+  readonly pre_start?: readonly (ComposeService & { readonly per_replica?: boolean })[];
+  /** Set if it stands for a `pre_start` hook of that service. */
+  readonly 'x-shoal-hook'?: { readonly service: string; readonly isPerReplica?: boolean | undefined };
+  /** Set if it stands for a job. */
+  readonly 'x-shoal-job'?: Triggers;
   readonly post_start?: readonly { readonly command: readonly string[] }[];
   readonly pre_stop?: readonly { readonly command: readonly string[] }[];
   readonly ports?: readonly Port[];
@@ -74,6 +82,8 @@ export interface ComposeService {
     | string
     | { readonly source: string; readonly target?: string; readonly permissions?: string }
   )[];
+  readonly gpus?: readonly DeviceRequest[];
+  readonly runtime?: string;
   readonly tmpfs?: readonly string[];
   readonly shm_size?: Numeric;
   readonly secrets?: readonly FileUse[];
@@ -81,6 +91,7 @@ export interface ComposeService {
   readonly cpus?: Numeric;
   readonly pids_limit?: Numeric;
   readonly cpu_shares?: Numeric;
+  readonly logging?: { readonly driver?: string; readonly options?: Readonly<Record<string, unknown>> };
   readonly ulimits?: Readonly<Record<string, Numeric | { readonly soft?: Numeric; readonly hard?: Numeric }>>;
   readonly mem_limit?: Numeric;
   readonly mem_reservation?: Numeric;
@@ -100,8 +111,11 @@ export interface ComposeService {
     readonly endpoint_mode?: string;
     readonly labels?: Named<string>;
     readonly replicas?: number;
-    readonly placement?: { readonly constraints?: readonly string[] };
-    readonly resources?: { readonly limits?: Resources; readonly reservations?: Resources };
+    readonly placement?: { readonly constraints?: readonly string[]; readonly max_replicas_per_node?: number };
+    readonly resources?: {
+      readonly limits?: Resources;
+      readonly reservations?: Resources & { readonly devices?: readonly DeviceRequest[] };
+    };
     readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number };
     readonly update_config?: {
       readonly order?: string;
@@ -113,9 +127,28 @@ export interface ComposeService {
   readonly 'x-shoal'?: unknown;
 }
 
+export interface Triggers {
+  readonly manual?: boolean;
+  readonly schedule?: readonly {
+    readonly cron: string;
+    readonly timezone?: string;
+    readonly concurrency?: string;
+    readonly missed_fires?: string;
+  }[];
+}
+
 export interface Resources {
   readonly cpus?: Numeric;
   readonly memory?: Numeric;
+}
+
+export interface DeviceRequest {
+  readonly driver?: string;
+  /** -1 for all. */
+  readonly count?: Numeric;
+  readonly device_ids?: readonly string[];
+  readonly capabilities?: readonly string[];
+  readonly options?: Named<string>;
 }
 
 export interface Healthcheck {
@@ -142,6 +175,7 @@ export interface Mount {
   readonly target: string;
   readonly read_only?: boolean;
   readonly volume?: { readonly nocopy?: boolean; readonly subpath?: string | undefined };
+  readonly bind?: { readonly propagation?: string; readonly selinux?: string };
   readonly tmpfs?: { readonly size?: Numeric };
   readonly 'x-shoal'?: unknown;
   /** Added by volumes.ts to a mount that is copied. */
@@ -160,6 +194,14 @@ export interface Folder {
 }
 
 export const isUnnamed = ({ type, source }: Mount): boolean => type === 'volume' && !source;
+
+export const isGlobal = ({ deploy }: ComposeService): boolean => deploy?.mode === 'global';
+
+export const isJob = (service: ComposeService | undefined): boolean => service?.['x-shoal-job'] !== undefined;
+
+/** The service that this one is a `pre_start` hook of. */
+export const hookOwnerOf = (service: ComposeService | undefined): string | undefined =>
+  service?.['x-shoal-hook']?.service;
 
 /** The service whose network this one uses, with `network_mode: service:NAME`. */
 export const networkOwnerOf = (service: ComposeService | undefined): string | undefined =>

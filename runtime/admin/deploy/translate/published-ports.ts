@@ -13,9 +13,14 @@ import { formatSubnet, isPrivate, privateRanges } from '../../../../cluster/obje
 import { mayUseShoal, metadataOf, selectorOf } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { isOnLoopback } from './loopback.ts';
+import { isGlobal } from './project.ts';
+import { portRangesAnnotation } from '../../../../cluster/objects/network/port-ranges.ts';
+import { portRangesText } from '../../../../cluster/objects/values/port-ranges.ts';
 
 export interface Published {
   readonly port: number;
+  /** Set if it stands for a range. */
+  readonly lastPort?: number;
   readonly protocol: string;
   readonly targetPort: number | string;
   readonly isPublic: boolean;
@@ -26,6 +31,7 @@ export const portName = ({ port, protocol }: Pick<Published, 'port' | 'protocol'
 
 /** A port that the file lists twice is public if either entry says so. */
 export function publishedOf(context: ServiceContext, hasDomain: boolean): Published[] {
+  checkHostMode(context);
   const found = (context.service.ports ?? []).flatMap(({ target, published, host_ip: ip = '', protocol = 'tcp' }) => {
     const port = Number.parseInt(published ?? '0', 10);
     if (isOnLoopback(ip) || context.service.network_mode === 'none') return [];
@@ -56,6 +62,13 @@ export function publishedOf(context: ServiceContext, hasDomain: boolean): Publis
   return entries.flatMap((same) => same.findLast(({ isPublic }) => isPublic) ?? same.at(-1) ?? []);
 }
 
+/** Swarm's `mode: host` keeps a port to the nodes that run the service. That is all of them, if it is global. */
+function checkHostMode({ service, warn }: ServiceContext): void {
+  const isEverywhere = isGlobal(service) && !service.deploy?.placement?.constraints?.length;
+  if (!isEverywhere && service.ports?.some((port) => at(port, 'mode') === 'host'))
+    warn('ports.mode', 'ignored: every node publishes the port; see x-shoal.client_address');
+}
+
 /** Of IPv4, or a unique local address of IPv6, such as Tailscale's. */
 const isPrivateAddress = (ip: string): boolean => isPrivate(ip) || /^f[cd][\da-f]{2}:/i.test(ip);
 
@@ -71,17 +84,28 @@ export function publishingServicesOf(context: ServiceContext, published: readonl
   const groups = isPortable ? [open, closed].filter(({ length }) => length > 0) : [published];
   return groups.map((group, index) => {
     const listed = portListText(group.filter(({ isPublic }) => isPublic) as ServicePort[]);
+    const ranges = group.flatMap(({ port, lastPort, protocol }) =>
+      lastPort === undefined ? [] : { port, lastPort, protocol },
+    );
     return {
       apiVersion: 'v1',
       kind: 'Service',
       metadata: {
         ...metadataOf(context, index === 0 ? '-published' : '-private'),
-        annotations: { ...annotations, [publicPortsAnnotation]: listed },
+        annotations: {
+          ...annotations,
+          [publicPortsAnnotation]: listed,
+          ...(ranges.length > 0 && { [portRangesAnnotation]: portRangesText(ranges) }),
+        },
       },
       spec: {
         selector: selectorOf(context.name),
         type: 'LoadBalancer',
-        ports: group.map(({ isPublic: _isPublic, ...port }) => ({ name: portName(port), ...port })),
+        ports: group.map(({ isPublic: _isPublic, lastPort: _lastPort, ...port }) => ({
+          name: portName(port),
+          ...port,
+        })),
+        allocateLoadBalancerNodePorts: ranges.length > 0 ? false : undefined,
         externalTrafficPolicy,
         loadBalancerSourceRanges: group === closed ? privateRanges.map(formatSubnet) : undefined,
       },

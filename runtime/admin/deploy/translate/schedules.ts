@@ -13,15 +13,20 @@ import { containerIn } from './deployed.ts';
 import { hiddenValuesOf } from './hidden-values.ts';
 import { extensionOf } from './keys.ts';
 import { networkOwnerOf } from './project.ts';
+import { affinityBeside } from './replica-limit.ts';
 
 export interface Schedule {
   readonly name: string;
   readonly cron: string;
   /** Undefined for UTC. */
   readonly timeZone?: string | undefined;
-  /** As a container's spec has it. */
-  readonly command: readonly string[];
+  /** As a container's spec has it. Undefined for the container's own. */
+  readonly command?: readonly string[] | undefined;
   readonly timeoutSeconds: number;
+  /** A run that is due during another is left out, and doesn't wait for it. */
+  readonly skipsOverlaps?: true | undefined;
+  /** No run makes up for those that were missed. */
+  readonly skipsMissed?: true | undefined;
 }
 
 interface Scheduled {
@@ -33,9 +38,11 @@ interface Scheduled {
 
 /** A run that hangs keeps all later ones from starting. This ends it before the next night's. */
 const defaultTimeout = '12h';
-const timeoutSecondsMax = 30 * 86_400;
+export const timeoutSecondsMax = 30 * 86_400;
 /** For a run's pod to start. The Job's deadline deletes the pod with its output, so the pod's own must come first. */
 const startSecondsMax = 60;
+/** A run that starts this late, as after an election, still isn't a missed one. */
+const lateSecondsMax = 50;
 /** Of each outcome, so that a failure stays visible among later successes. */
 const keptRuns = 3;
 
@@ -54,7 +61,7 @@ export function schedulesOf(context: ServiceContext, isOneOff: boolean): Schedul
     }),
   );
   const { words } = hiddenValuesOf(context);
-  return unlessEmpty(schedules.map((each) => ({ ...each, command: each.command.map(words.scheduled) })));
+  return unlessEmpty(schedules.map((each) => ({ ...each, command: each.command?.map(words.scheduled) })));
 }
 
 function obstacleTo({ service }: ServiceContext, given: unknown, isOneOff: boolean): string | null {
@@ -71,18 +78,23 @@ function parseSchedule(name: string, settings: unknown, findings: Findings): Sch
   const keys = ['cron', 'command', 'timezone', 'timeout'];
   const { cron, command, timezone, timeout = defaultTimeout } = extensionOf(settings, keys, findings);
   if (!/^[a-z\d][\w-]*$/i.test(name)) findings.refuse('x-shoal', 'expected a name of letters, digits, - and _');
-  const cronError =
-    typeof cron === 'string' ? scheduleError(withSundayAsZero(cron)) : 'it is missing, or not in quotes';
-  if (cronError !== null)
-    findings.refuse('x-shoal.cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
-  const timeZone = timezone === undefined ? undefined : String(timezone);
-  if (cronZone(timeZone) === null) findings.refuse('x-shoal.timezone', 'expected a time zone such as Europe/Berlin');
+  const time = timeOf(cron, timezone, { ...findings, refuse: (key, text) => findings.refuse(`x-shoal.${key}`, text) });
   const timeoutSeconds = Math.ceil(Number(parseDuration(String(timeout))?.nanos) / 1e9);
   if (!(timeoutSeconds >= 1 && timeoutSeconds <= timeoutSecondsMax))
     findings.refuse('x-shoal.timeout', `expected a duration such as 30m, of at most ${timeoutSecondsMax / 3600}h`);
   const words = wordsOf(command);
   if (words.length === 0) findings.refuse('x-shoal.command', 'expected a command, as text or as a list of words');
-  return { name, cron: withSundayAsZero(String(cron)), timeZone, command: words, timeoutSeconds };
+  return { name, ...time, command: words, timeoutSeconds };
+}
+
+/** Its findings are about the keys `cron` and `timezone`. */
+export function timeOf(cron: unknown, timezone: unknown, findings: Findings): Pick<Schedule, 'cron' | 'timeZone'> {
+  const cronError =
+    typeof cron === 'string' ? scheduleError(withSundayAsZero(cron)) : 'it is missing, or not in quotes';
+  if (cronError !== null) findings.refuse('cron', `expected a time such as '0 3 * * *' or @daily: ${cronError}`);
+  const timeZone = timezone === undefined ? undefined : String(timezone);
+  if (cronZone(timeZone) === null) findings.refuse('timezone', 'expected a time zone such as Europe/Berlin');
+  return { cron: withSundayAsZero(String(cron)), timeZone };
 }
 
 /** A crontab also takes 7 for Sunday, but a CronJob doesn't. */
@@ -119,6 +131,7 @@ function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
     // Spelled out, so that a deployment undoes `shoal compose stop`.
     suspend: false,
     concurrencyPolicy: 'Forbid',
+    startingDeadlineSeconds: schedule.skipsMissed && lateSecondsMax,
     successfulJobsHistoryLimit: keptRuns,
     failedJobsHistoryLimit: keptRuns,
     jobTemplate: {
@@ -134,7 +147,8 @@ function cronJobOf(unit: Scheduled, schedule: Schedule): Manifest {
       },
     },
   };
-  const metadata = { name, namespace: unit.workload.metadata.namespace, labels: selectorOf(unit.name) };
+  const annotations = schedule.skipsOverlaps && { [shoalKey('skip-overlaps')]: 'true' };
+  const metadata = { name, namespace: unit.workload.metadata.namespace, labels: selectorOf(unit.name), annotations };
   // As JSON, it loses its undefined fields.
   return JSON.parse(JSON.stringify({ apiVersion: 'batch/v1', kind: 'CronJob', metadata, spec })) as Manifest;
 }
@@ -145,8 +159,9 @@ function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, 
   const annotations = Object.entries(fieldsOf(at(workload, 'spec.template.metadata.annotations'))).filter(
     ([key]) => key !== finishOnSuccessAnnotation && !key.includes('.hook.backup.'),
   );
-  const ofServer = { args: undefined, ports: undefined, readinessProbe: undefined, lifecycle: undefined };
-  const container = { ...fieldsOf(containerIn(workload)), ...ofServer, stdin: undefined, tty: undefined, command };
+  const words = command && { command, args: undefined };
+  const ofServer = { ports: undefined, readinessProbe: undefined, lifecycle: undefined };
+  const container = { ...fieldsOf(containerIn(workload)), ...ofServer, stdin: undefined, tty: undefined, ...words };
   return {
     metadata: {
       labels: {
@@ -160,6 +175,7 @@ function podTemplateOf({ name: service, workload }: Scheduled, cronJob: string, 
     spec: {
       ...fieldsOf(at(workload, 'spec.template.spec')),
       hostname: undefined,
+      affinity: affinityBeside(workload),
       restartPolicy: 'Never',
       activeDeadlineSeconds: timeoutSeconds,
       containers: [container],

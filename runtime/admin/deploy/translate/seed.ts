@@ -2,9 +2,10 @@
 
 import { isProcessImage } from '../../../../actors/agents/pod/runtime-fit.ts';
 import { claimName } from './claims.ts';
-import { hashOf, mayUseShoal, metadataOf } from './context.ts';
+import { hashOf, mayUseShoal, metadataOf, unlessEmpty } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { notesAnnotation } from './deployed.ts';
+import { gpuAnnotationOf } from './gpus.ts';
 import { claimVolumesOf, isNamed, volumeMountOf } from './mounts.ts';
 import { moverInstaller, moverMount, moverPath, moverVolume } from './mover.ts';
 import { placementOf } from './placement.ts';
@@ -54,6 +55,7 @@ export function seedOf(context: ServiceContext, workload: string): Seed | undefi
     containers: [container],
     volumes: [...claimVolumesOf(context), moverVolume],
   };
+  const metadata = unlessEmpty({ annotations: unlessEmpty(gpuAnnotationOf(context)) });
   return {
     job: {
       apiVersion: 'batch/v1',
@@ -63,7 +65,7 @@ export function seedOf(context: ServiceContext, workload: string): Seed | undefi
         name: `${workload}-seed`,
         annotations: { [notesAnnotation]: JSON.stringify({ hash: hashOf(spec) }) },
       },
-      spec: { backoffLimit: 0, template: { spec } },
+      spec: { backoffLimit: 0, template: { metadata, spec } },
     },
     claims: mounts.map(({ source = '' }) => claimName(project, source)),
     needsShell,

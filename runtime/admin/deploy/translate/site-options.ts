@@ -13,7 +13,7 @@ import { objectName } from './context.ts';
 import type { Manifest, ServiceContext } from './context.ts';
 import { secretOf } from './files.ts';
 import { isOnLoopback } from './loopback.ts';
-import type { ComposeService } from './project.ts';
+import { namesOf } from './named-hosts.ts';
 
 export interface StoredOptions {
   readonly secret: Manifest;
@@ -70,13 +70,6 @@ export function checkWaysAround(
     else warn('ports', `whoever may connect to ${published} gets past the site's ${guard}; ${remedy}`);
   }
 }
-
-const namesOf = (name: string, { container_name, hostname, networks }: ComposeService): (string | undefined)[] => [
-  name,
-  container_name,
-  hostname,
-  ...Object.values(networks ?? {}).flatMap((network) => network?.aliases ?? []),
-];
 
 /** Gives each sign-in server the name of its Service. A string says why the project may not use one. */
 export function withOwnSignIn(

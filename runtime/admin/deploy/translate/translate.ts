@@ -1,6 +1,6 @@
 // Translates a Compose project into Kubernetes objects. It touches neither the cluster nor the disk.
 
-import { listAt, numberAt, textAt } from '../../../../cluster/objects/fields.ts';
+import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import { isFromLabels } from '../../../../cluster/objects/network/site.ts';
 import { withInputsNamed } from './inputs.ts';
 import { claimOf } from './claims.ts';
@@ -19,6 +19,11 @@ import type { Unit } from './workload.ts';
 import { withReadOnlyNodeFolders } from './copies.ts';
 import type { Original } from './copies.ts';
 import { cronJobsOf } from './schedules.ts';
+import { withoutNodeSecrets } from './node-files.ts';
+import { withHooksTied } from './hooks.ts';
+import { withDerivedServices } from './derived-services.ts';
+import { portNamesOf } from '../../../../cluster/objects/network/service-claims.ts';
+import type { Service } from '../../../../cluster/objects/types.ts';
 
 export interface Plan {
   readonly namespace: string;
@@ -48,7 +53,8 @@ export interface Doubt {
   readonly target: string;
 }
 
-export function translate(given: Project, surroundings: Surroundings): Translation {
+export function translate(file: Project, surroundings: Surroundings): Translation {
+  const given = withDerivedServices(file);
   const refusals = new Set<string>(),
     warnings = new Set<string>();
   const keys = new Map<string, string>();
@@ -85,14 +91,16 @@ export function translate(given: Project, surroundings: Surroundings): Translati
     ...findingsAt(`services.${name}`),
   }));
   const labelRoutes = labelRoutesOf(contexts);
-  const apart = contexts.flatMap((context) => unitsOf({ ...context, labelRoutes }, claims));
+  const apart = contexts.flatMap((context) =>
+    unitsOf({ ...context, service: withoutNodeSecrets(context), labelRoutes }, claims),
+  );
   const { original } = surroundings;
   if (original?.isGone === false)
     findingsAt('').warn(
       'name',
       `this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
     );
-  const units = withGuests(project, apart, findingsAt('services')).map((unit) =>
+  const units = withHooksTied(project, withGuests(project, apart, findingsAt('services'))).map((unit) =>
       apartFrom(original, {
         ...(surroundings.usage === undefined ? unit : withInputsNamed(unit)),
         workload: withNotedLimits(unit.workload),
@@ -138,14 +146,14 @@ export function originOf({ metadata }: Manifest): string {
   return service === undefined ? `volumes.${metadata.name}` : `services.${service}`;
 }
 
-const domainAddress = (host: string): string => `the domain ${host}`;
+export const domainAddress = (host: string): string => `the domain ${host}`;
 
 /** The domains and ports that an Ingress or a Service takes, which nothing else in the cluster can have. */
 export function addressesTakenBy(object: object): string[] {
-  const ports = textAt(object, 'spec.type') === 'LoadBalancer' ? listAt(object, 'spec.ports') : [];
+  const ports = textAt(object, 'spec.type') === 'LoadBalancer' ? portNamesOf(object as Service) : [];
   return [
     ...listAt(object, 'spec.rules').map((rule) => domainAddress(textAt(rule, 'host') || '* (port 80)')),
-    ...ports.map((port) => `port ${numberAt(port, 'port')}/${textAt(port, 'protocol')}`),
+    ...ports.map((port) => `port ${port}`),
   ];
 }
 

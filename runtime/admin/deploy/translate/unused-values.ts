@@ -12,6 +12,10 @@ export function warnOfUnusedValues(context: ServiceContext, isOneOff: boolean): 
   for (const [name, { required }] of Object.entries(dependencies))
     if (required === false && name in project.services)
       context.warn(`depends_on.${name}.required`, `if ${name} fails, the deployment fails all the same`);
+  // A copy or a volume is not the user's file, so only a node's own folder could need the label.
+  for (const { type, source, bind } of service.volumes ?? [])
+    if (type === 'node' && bind?.selinux !== undefined)
+      context.warn('volumes.bind.selinux', `ignored: if the node enforces SELinux, label ${source} yourself`);
   if (isOneOff) warnForOneOff(context);
   else warnForServer(context);
 }

@@ -15,7 +15,7 @@ import { nfsExportOf } from './nfs.ts';
 import { cleanPath, isBelow, pathFrom } from './paths.ts';
 import { tieAdvice } from './placement.ts';
 import type { ComposeService, Mount, Project, Volume } from './project.ts';
-import { isUnnamed } from './project.ts';
+import { isUnnamed, isGlobal, hookOwnerOf, isJob } from './project.ts';
 
 /** Every mount of data becomes one of the type `volume`, whose declaration has its claim, or of the type `node`. */
 export function withClaims(project: Project, surroundings: Surroundings, findings: Findings): Project {
@@ -141,9 +141,11 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
 
   /** As in Compose, an unnamed volume is whatever the container before it had at that path. */
   function ownVolumes(name: string, service: ComposeService): Mount[][] {
+    const owner = hookOwnerOf(service);
+    if (owner !== undefined) return inheritedVolumes(service, owner);
     const unnamed =
       surroundings.isOfRelease04 === true ? [] : unnamedMountsOf(service, surroundings.configOf?.(name)?.volumes);
-    if (unnamed.length === 0) return [];
+    if (unnamed.length === 0 || isGlobal(service) || isJob(service)) return [];
     return Array.from({ length: Math.max(1, replicasOf(name, service)) }, (_, index) =>
       unnamed.map((mount) => {
         const workload = workloadName(name, index),
@@ -166,6 +168,14 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
     );
   }
 
+  /** A hook has the unnamed volumes of its service's first replica, where it mounts nothing else. */
+  function inheritedVolumes(hook: ComposeService, owner: string): Mount[][] {
+    const [first = []] = ownVolumes(owner, convertedServices.get(owner) ?? {});
+    const taken = (hook.volumes ?? []).filter((mount) => !isUnnamed(mount)).map(({ target }) => cleanPath(target));
+    const inherited = first.filter(({ target }) => !taken.includes(target));
+    return inherited.length === 0 ? [] : [inherited];
+  }
+
   /** Without a number in the file, a service keeps the replicas that it was given by hand. */
   function replicasOf(name: string, { deploy, scale }: ComposeService): number {
     const own = workloads.filter(
@@ -179,15 +189,16 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
   const used = new Set(mounts.flatMap(({ type, source }) => (type === 'volume' && source ? source : [])));
   const keys = new Map([...used].map((key) => [key, namedVolume(key)]));
   const folders = foldersOf(project, surroundings, [...claims.keys()].filter(isAdoptable));
-  const services = Object.entries(project.services)
-    .map(
-      ([name, service]) =>
-        [
-          name,
-          { ...service, volumes: (service.volumes ?? []).flatMap((mount) => converted(name, service, mount)) },
-        ] as const,
-    )
-    .map(([name, service]) => [name, { ...service, ownVolumes: ownVolumes(name, service) }]);
+  const convertedServices = new Map(
+    Object.entries(project.services).map(([name, service]) => [
+      name,
+      { ...service, volumes: (service.volumes ?? []).flatMap((mount) => converted(name, service, mount)) },
+    ]),
+  );
+  const services = [...convertedServices].map(([name, service]) => [
+    name,
+    { ...service, ownVolumes: ownVolumes(name, service) },
+  ]);
   return { ...project, volumes, services: Object.fromEntries(services) };
 }
 

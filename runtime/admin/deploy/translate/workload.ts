@@ -1,9 +1,10 @@
-// A service as a Deployment, or as a Job if it is meant to end.
+// A service as a Deployment, as a DaemonSet if it is global, or as a Job if it is meant to end.
 
 import { at, textAt } from '../../../../cluster/objects/fields.ts';
 import { replicatedClassName } from '../../../../cluster/objects/kinds/replicated-class.ts';
 import { concurrentWritersAnnotation } from '../../../../cluster/state/volumes/exclusive-claims.ts';
 import { mayShareVolumes } from './concurrent-writers.ts';
+import { gpuAnnotationOf, gpuKeyOf, stopsFirst } from './gpus.ts';
 import { restartsUnhealthy } from './health-restarts.ts';
 import { inputsSecretsOf } from './inputs.ts';
 import { claimName } from './claims.ts';
@@ -27,7 +28,7 @@ import type { SharedNetwork } from './shared-networks.ts';
 import { networkObjectsOf, reachOf } from './network.ts';
 import { hostGatewayOf, podSettingsOf } from './pod.ts';
 import { serviceLimitsOf } from './process-limits.ts';
-import { secondsOf } from './project.ts';
+import { secondsOf, isGlobal } from './project.ts';
 import { seedOf } from './seed.ts';
 import type { Seed } from './seed.ts';
 import {
@@ -40,10 +41,16 @@ import { guestsOf, notesAnnotation, notesOf } from './deployed.ts';
 import type { Notes } from './deployed.ts';
 import { backupHooksOf } from './backup-hooks.ts';
 import { devicesOf, nodeOf } from './placement.ts';
+import { checkReplicaLimit, limitForbidsSurge, replicasToUpdate } from './replica-limit.ts';
+import { checkLogging } from './logging.ts';
 import { warnOfUnusedValues } from './unused-values.ts';
 import { workloadName } from './volumes.ts';
 import { schedulesOf } from './schedules.ts';
 import type { Schedule } from './schedules.ts';
+import { checkMode, daemonStrategyOf } from './global.ts';
+import { checkHooks } from './hooks.ts';
+import { checkJob, jobNoteOf, jobSchedulesOf } from './jobs.ts';
+import { swarmTaskOf } from './swarm.ts';
 
 /** One service of the file, or one replica of a service whose replicas each have volumes of their own. */
 export interface Unit {
@@ -63,6 +70,8 @@ export interface Unit {
   readonly monitorSeconds?: number | undefined;
   /** The node that it is tied to. */
   readonly node?: string | undefined;
+  /** The key of the service that asks for a GPU. */
+  readonly gpuKey?: string | undefined;
   /** By service, the Secret that records its variables, if it uses any. Release 0.9.0 recorded none. */
   readonly inputs?: Readonly<Record<string, string>> | undefined;
   /** The files and profiles that made it. Release 0.10.0 recorded none. */
@@ -104,6 +113,8 @@ export function unitsOf(context: ServiceContext, claims: readonly Manifest[]): U
   const before = liveWorkloadOf(context.surroundings, context.name);
   // Without a number in the file, one that was set by hand stays.
   const replicas = deploy?.replicas ?? scale ?? (notesOf(before)?.replicasAreFromFile && 1);
+  if (isGlobal(context.service)) return [unitOf(context, claims, { index: 0, replicas: undefined, isAlone: false })];
+  checkReplicaLimit(context, replicas);
   if (ownVolumes.length === 0) return [unitOf(context, claims, { index: 0, replicas, isAlone: (replicas ?? 1) <= 1 })];
   return ownVolumes.map((own, index) => {
     const service = { ...context.service, volumes: [...volumes, ...own] };
@@ -126,8 +137,6 @@ interface Share {
 function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, replicas, isAlone }: Share): Unit {
   const { service, project, surroundings } = context;
   const { deploy = {} } = service;
-  if (deploy.mode?.startsWith('global'))
-    context.refuse('deploy.mode', 'set deploy.replicas instead; they are spread over the nodes');
   const isForShoal = mayUseShoal(surroundings);
   const before = surroundings.workloads?.find(
     ({ kind, metadata }) => kind === 'Deployment' && metadata.name === objectName(context.name),
@@ -135,15 +144,19 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
   const alwaysRestarts = before !== undefined && (notesOf(before) ?? { alwaysRestarts: true }).alwaysRestarts === true;
   const policy =
     deploy.restart_policy === undefined ? (service.restart ?? 'no') : (deploy.restart_policy.condition ?? 'any');
-  const finishes = isForShoal && !alwaysRestarts && /^(no|none|on-failure)/.test(policy);
+  const finishes = isForShoal && !alwaysRestarts && !isGlobal(service) && /^(no|none|on-failure)/.test(policy);
   const reach = reachOf(context),
     isOneOff = endsByItself(context, reach.domains.length + reach.ports.length > 0 || reach.routed !== undefined);
   warnOfUnusedValues(context, isOneOff);
+  checkLogging(context);
+  checkMode(context, isOneOff);
+  checkHooks(context);
+  checkJob(context);
   const tcpPorts = reach.ports.flatMap((each) => (each.protocol === 'TCP' ? each.port : []));
   const [port, ...otherPorts] = reach.webPort === undefined ? tcpPorts : [reach.webPort];
   const { probe, unhealthyAfterSeconds } = isOneOff ? {} : readinessOf(context, port);
   const hostPorts = loopbackPortsOf(context);
-  const strategy = strategyOf(context, claims, replicas ?? 1, hostPorts.length > 0),
+  const strategy = strategyOf(context, claims, replicasToUpdate(context, replicas), hostPorts.length > 0),
     overlaps = !isOneOff && strategy.overlaps;
   const isLone = !isOneOff && isLoneWorker(context, reach, replicas);
   const { container, objects } = containerOf(context),
@@ -155,7 +168,9 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     ...folderExclusionOf(context),
     ...scratchPathsOf(context),
     ...devices.annotations,
+    ...gpuAnnotationOf(context),
     ...hostGatewayOf(context),
+    ...swarmTaskOf(context, (replicas ?? 1) <= 1 ? index + 1 : undefined),
     ...(!isOneOff && strategy.sharesVolumes && { [concurrentWritersAnnotation]: 'true' }),
     ...(probe !== undefined &&
       'tcpSocket' in probe &&
@@ -195,28 +210,29 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     copies: mounted.copies,
     keepsModes: mounted.keepsModes,
     limits: serviceLimitsOf(context),
+    job: jobNoteOf(context),
     hash: isOneOff ? hashOf(job) : undefined,
   };
   const name = workloadName(context.name, index);
   const ownAnnotations = { [notesAnnotation]: JSON.stringify(notes), ...loneMarkOf(context, isLone) };
   const metadata = { ...metadataOf(context), name, annotations: ownAnnotations },
     selector = { matchLabels: selectorOf(context.name) };
+  const ofServer = { selector, minReadySeconds: minReadySecondsOf(lifecycle) };
+  function workloadOf(): Manifest {
+    if (isOneOff) return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: job };
+    if (isGlobal(service))
+      return {
+        apiVersion: 'apps/v1',
+        kind: 'DaemonSet',
+        metadata,
+        spec: { ...ofServer, updateStrategy: strategy.value, template },
+      };
+    const spec = { replicas, ...ofServer, strategy: loneStrategyOf(context, isLone) ?? strategy.value, template };
+    return { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec };
+  }
   return {
     name: objectName(context.name),
-    workload: isOneOff
-      ? { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: job }
-      : {
-          apiVersion: 'apps/v1',
-          kind: 'Deployment',
-          metadata,
-          spec: {
-            replicas,
-            selector,
-            minReadySeconds: minReadySecondsOf(lifecycle),
-            strategy: loneStrategyOf(context, isLone) ?? strategy.value,
-            template,
-          },
-        },
+    workload: workloadOf(),
     secrets: [
       ...objects,
       ...mounted.objects,
@@ -238,7 +254,8 @@ function unitOf(context: ServiceContext, claims: readonly Manifest[], { index, r
     rollsBack: rollsBack(context),
     monitorSeconds: monitorSecondsOf(context, isOneOff),
     node: nodeOf(service),
-    schedules: schedulesOf(context, isOneOff),
+    gpuKey: gpuKeyOf(context),
+    schedules: unlessEmpty([...(schedulesOf(context, isOneOff) ?? []), ...jobSchedulesOf(context)]),
     sharedNetworks: unlessEmpty(sharedNetworksOf(context)),
     paths: unlessEmpty(reach.domains.flatMap((host) => reach.paths.map((path) => ({ host, path })))),
   };
@@ -276,6 +293,9 @@ function retriesOf({ service: { restart = '', deploy } }: ServiceContext): numbe
   return condition.startsWith('on-failure') ? attempts : 0;
 }
 
+const forbidsSurge = (context: ServiceContext, replicas: number): boolean =>
+  stopsFirst(context) || context.service.network_mode === 'host' || limitForbidsSurge(context, replicas);
+
 /** `overlaps`: a new pod serves before an old one stops. `sharesVolumes`: both write to its volumes meanwhile. */
 function strategyOf(
   context: ServiceContext,
@@ -284,10 +304,11 @@ function strategyOf(
   hasHostPorts: boolean,
 ): { value: object; overlaps: boolean; sharesVolumes?: true } {
   const { service, project, surroundings } = context;
+  if (isGlobal(service)) return daemonStrategyOf(context, hasHostPorts);
   const { order, parallelism = 1 } = service.deploy?.update_config ?? {};
   const step = parallelism || '100%';
   const surging = { type: 'RollingUpdate', rollingUpdate: { maxSurge: step, maxUnavailable: 0 } };
-  if (order === 'stop-first' || service.network_mode === 'host' || hasHostPorts) {
+  if (hasHostPorts || forbidsSurge(context, replicas)) {
     const oneByOne = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: step } };
     return replicas > 1 ? { value: oneByOne, overlaps: true } : { value: { type: 'Recreate' }, overlaps: false };
   }

@@ -49,8 +49,9 @@ export const withStraysTied = (imports: readonly ImportedFile[], stored: Values)
 
 /** The entries of `values` that belong in this file. A variable that came from no file belongs in `.env`. */
 export function valuesFor(file: ImportedFile, imports: readonly ImportedFile[], values: Values): Values {
-  const belongs = (name: string): boolean =>
-    file.names.includes(name) || (file.path === '.env' && !imports.some(({ names }) => names.includes(name)));
+  const own = new Set(file.names);
+  const tied = new Set(imports.flatMap(({ names }) => names));
+  const belongs = (name: string): boolean => own.has(name) || (file.path === '.env' && !tied.has(name));
   return Object.fromEntries(Object.entries(values).filter(([name]) => belongs(name)));
 }
 

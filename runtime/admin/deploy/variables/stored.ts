@@ -1,5 +1,6 @@
 // A project's stored variables. They live in a Secret apart from its releases, so no rollback, restore or `down -v` changes them.
 
+import { limits } from '../../../../cluster/limits.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { ApiError } from '../../../../sdk/client.ts';
 import type { Client } from '../../../../sdk/client.ts';
@@ -61,6 +62,19 @@ export async function changeStored(
   ]);
   await client.patch(record, { data: Object.fromEntries(data) });
 }
+
+/** What a Secret holds. The names count too, so that the request and the Secret's own record of its fields stay small. */
+export const storedBytesMax = limits.configDataBytesMax;
+
+/** Throws if a project with these variables and imports couldn't store them. */
+export function requireRoom(values: Values, imports: readonly ImportedFile[]): void {
+  const texts = [...Object.entries(values).flat(), JSON.stringify(imports)];
+  const bytes = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+  if (bytes > storedBytesMax) throw new Error(tooLargeText(`the variables would take ${Math.ceil(bytes / 1024)} KiB`));
+}
+
+export const tooLargeText = (reason: string): string =>
+  `nothing was stored, because ${reason}, and a project can store ${storedBytesMax / 1024} KiB. Mount large data as a file instead`;
 
 /** Compose acts on some of these even in an env file, and older versions pass a file's variables on to Git and ssh. */
 const programSettings = [

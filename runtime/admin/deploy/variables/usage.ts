@@ -26,7 +26,10 @@ export const imageVariablesIn = (file: unknown): string[] =>
 /** Compose can't print some files without their values. Most services give a variable its own name. */
 function guessTemplates(project: unknown, blank: readonly string[]): unknown {
   const services = Object.entries(fieldsOf(at(project, 'services'))).map(([name, service]) => {
-    const environment = blank.filter((each) => Object.hasOwn(fieldsOf(at(service, 'environment')), each));
+    const given = fieldsOf(at(service, 'environment'));
+    const environment = blank
+      .filter((each) => Object.hasOwn(given, each))
+      .map((each) => (given[each] === '' ? `${each}=\${${each}}` : each));
     return [name, { environment }];
   });
   return { services: Object.fromEntries(services) };

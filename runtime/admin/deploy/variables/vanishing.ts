@@ -22,9 +22,10 @@ export interface Vanishing {
   readonly service: string;
   /**
    * `blank`: Compose warns, and uses an empty string. `password`: the site would be open. `default`: the file's default
-   * applies, or the container doesn't get the variable. `file`: it is missing from an `env_file`.
+   * applies, or the container doesn't get the variable. `file`: it is missing from an `env_file`. `newBlank`: like
+   * `blank`, but the service never had a value for it.
    */
-  readonly effect: 'blank' | 'password' | 'default' | 'file';
+  readonly effect: 'blank' | 'password' | 'default' | 'file' | 'newBlank';
 }
 
 export interface Comparison {

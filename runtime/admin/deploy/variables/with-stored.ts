@@ -33,9 +33,12 @@ export async function openWithStored(
   onUnreachable?: (error: Error) => void,
 ): Promise<Compose> {
   const own = await openCompose(flags);
-  const file = await own.templates().catch((error: Error) => error);
+  // Finding the name reads the project, which every caller does anyway.
+  const [file, name] = await Promise.all([
+    own.templates().catch((error: Error) => error),
+    own.projectName().catch(() => null),
+  ]);
   if (!(file instanceof Error) && !mayUseVariables(file)) return own;
-  const name = await own.projectName().catch(() => null);
   // Reading the project will say what is wrong with it.
   if (name === null) return own;
   let stored: Stored;
@@ -82,7 +85,8 @@ async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stor
   const { directory } = own;
   const { stored, imports } = store;
   const named = { ...flags, projectName: await own.projectName() };
-  const plain = await openCompose(named, { values: stored, directory });
+  const given = { values: stored, directory, templates: file };
+  const plain = await openCompose(named, given);
   const templates = pathTemplatesIn(file);
   const usage = servicesUsageIn(file);
   const used = [...usage.values()].flatMap(({ texts }) => texts.flatMap(namesIn));
@@ -103,7 +107,7 @@ async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stor
   const isStoodIn = (template: string): boolean => isMissing(template) && importOf(template) !== undefined;
   const editor = withOptionalEnvFiles(isStoodIn);
   const compose = envFileTemplatesIn(file).some(isStoodIn)
-    ? await openCompose(named, { values: stored, directory, copies: { files: await own.files(), directory, editor } })
+    ? await openCompose(named, { ...given, copies: { files: await own.files(), directory, editor } })
     : plain;
   await refuseOutside(compose, outsidePaths(templates, { directory, values, own: ownValues }));
 
@@ -114,7 +118,8 @@ async function withValues(flags: ComposeFlags, own: Compose, file: unknown, stor
       if (imported === undefined) return {};
       // A line such as an image's tag may have left the store. The deployer's value takes its place only if the
       // compose file reads that variable anyway.
-      const unstored = Object.entries(values).filter(([name]) => imported.names.includes(name) && used.includes(name));
+      const shared = new Set(imported.names).intersection(new Set(used));
+      const unstored = Object.entries(values).filter(([name]) => shared.has(name));
       return { ...imported.lines, ...Object.fromEntries(unstored), ...valuesFor(imported, imports, stored) };
     });
     return Object.assign({}, ...lines) as Values;

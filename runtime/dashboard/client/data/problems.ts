@@ -1,14 +1,15 @@
 // The cluster's problems as the front page shows them, and a few words for each that can be its headline.
 
+import { subjectOf } from '../../../../cluster/objects/kinds/applications.ts';
+import type { ProblemView } from '../../../../cluster/protocol/dashboard.ts';
+import { incidentsOf, isNodeLoss } from '../../../../cluster/protocol/incidents.ts';
+import { problemKindOf } from '../../../../cluster/protocol/problem-kinds.ts';
+import { capitalize } from './format.ts';
+import { causeOf, clusterProblemsOf, isTrouble, rankOf } from './health.ts';
 import type { ShownApplication, View } from './view.ts';
-import { incidentsOf } from '../../../../cluster/protocol/incidents.ts';
-import { problemKindOf, severities } from '../../../../cluster/protocol/problem-kinds.ts';
 
-export interface ShownProblem {
-  readonly reason: string;
-  readonly subject: string;
-  readonly message: string;
-  /** Null for advice: nothing has broken. */
+export interface ShownProblem extends ProblemView {
+  /** Null if nothing has broken. */
   readonly headline: string | null;
   readonly application: ShownApplication | undefined;
   /** What follows from it, if it is about a lost node. */
@@ -17,20 +18,43 @@ export interface ShownProblem {
 
 const headlineCharsMax = 70;
 
-export function problemsOf({ cluster, applications }: View): ShownProblem[] {
-  const bySubject = new Map(
-    applications.map((each) => [`${each.kind.toLowerCase()}/${each.namespace}/${each.name}`, each]),
-  );
-  const all = (cluster?.problems ?? []).map((message, at) => {
-    const id = cluster?.problemIds?.[at];
-    const severity = problemKindOf(id?.reason ?? '')?.severity ?? 'warning';
-    const headline =
-      id === undefined || id.subject === 'more' || severity === 'advice' ? null : headlineOf(id, message);
-    const application = bySubject.get(id?.subject ?? '');
-    return { reason: '', subject: '', ...id, message, headline, application, rank: severities.indexOf(severity) };
+/** Worst first. A user who may not list nodes has only the problems of their namespaces. */
+export function problemsOf(view: View): ShownProblem[] {
+  const bySubject = new Map(view.applications.map((each) => [subjectOf(each), each]));
+  const listed = (view.cluster === null ? view.problems : clusterProblemsOf(view)).map((problem): ShownProblem => {
+    const headline = problem.subject === 'more' || !isTrouble(problem) ? null : headlineOf(problem);
+    return { ...problem, headline, application: bySubject.get(problem.subject) };
   });
-  const worstFirst = all.sort((a, b) => a.rank - b.rank);
+  const lost = new Set(listed.filter(isNodeLoss).map(({ subject }) => subject));
+  const early = view.applications
+    .filter(({ status, problem }) => problem === undefined && earlyReasons.has(status))
+    .map((application) => earlyProblemOf(application, lost));
+  const worstFirst = [...listed, ...early].sort((a, b) => rankOf(a) - rankOf(b));
   return incidentsOf(worstFirst).map(({ problem, consequences }) => ({ ...problem, consequences }));
+}
+
+/** By an application's status. Only an outage has a reason, which ranks it among the others. */
+const earlyReasons = new Map([
+  ['Down', 'NoReadyPod'],
+  ['Degraded', ''],
+  ['Failed', ''],
+]);
+
+/** The status gives pods a minute to start, but the page says at once what it sees. */
+function earlyProblemOf(application: ShownApplication, lost: ReadonlySet<string>): ShownProblem {
+  const { kind, namespace, name, status, ready, pods } = application;
+  const state = status === 'Failed' ? 'has failed' : `has ${ready} pods ready`;
+  const nodes = pods.filter((pod) => pod.status !== 'Completed').map(({ node }) => `node/${node}`);
+  return {
+    reason: earlyReasons.get(status) ?? '',
+    subject: subjectOf(application),
+    namespace,
+    message: `${kind} ${namespace}/${name} ${state}. ${capitalize(causeOf(application)).replace(/\.?$/, '.')}`,
+    causedBy: nodes.find((node) => lost.has(node)),
+    headline:
+      status === 'Down' ? `${name} has ${ready.startsWith('0/') ? 'no ready pod' : 'too few ready pods'}` : null,
+    application,
+  };
 }
 
 /** The problems with their consequences, in one list. */
@@ -38,7 +62,7 @@ export const flattened = (problems: readonly ShownProblem[]): ShownProblem[] =>
   problems.flatMap((problem) => [problem, ...(problem.consequences ?? [])]);
 
 /** An unknown reason is headed by the start of its message. */
-function headlineOf({ reason, subject }: { reason: string; subject: string }, message: string): string {
+export function headlineOf({ reason, subject, message }: ProblemView): string {
   const name = subject.split('/').at(-1) ?? '';
   const [clause = ''] = message.split(/[.:,](?: |$)/);
   return (
@@ -47,15 +71,8 @@ function headlineOf({ reason, subject }: { reason: string; subject: string }, me
   );
 }
 
-/** The headlines, worst first. An application that is down counts at once, even before it is a problem. */
-export function brokenNow(view: View): string[] {
-  const problems = problemsOf(view);
-  const all = flattened(problems);
-  const down = view.applications.filter(
-    (application) => application.status === 'Down' && !all.some((each) => each.application === application),
-  );
-  return [...headlinesOf(view, problems), ...down.map(({ name }) => `${name} has no ready pod`)];
-}
+/** The headlines, worst first. */
+export const brokenNow = (view: View): string[] => headlinesOf(view, problemsOf(view));
 
 /** Whether the status leaves out problems that no headline counts. */
 export const hasUncounted = (view: View): boolean =>

@@ -6,6 +6,8 @@ import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { BackupStatus } from '../../../../cluster/protocol/backups.ts';
 import type { ProjectDetails, ReleaseView, ScheduleView } from '../../../../cluster/protocol/dashboard.ts';
 import { capitalize, clockTime, plural } from './format.ts';
+import { asKnown, isAiling } from './health.ts';
+import { headlineOf } from './problems.ts';
 import { isHealthyClaim } from './projects.ts';
 import type { ShownProject } from './projects.ts';
 import type { Marked, Tone, View } from './view.ts';
@@ -31,23 +33,17 @@ const hidden: Finding = { status: 'Not shown', tone: 'idle', detail: 'Your roles
 
 export function summaryOf(project: ShownProject, details: ProjectDetails, view: View): Record<string, Finding> {
   const backups = view.cluster?.backups?.map((backup) => withClaimsOf(project.namespace, backup));
+  const schedules = schedulesOf(details.schedules, view.nowMs);
   return {
-    Health: healthOf(withSchedules(project, details)),
+    Health: healthOf(project),
     Release: releaseOf(details, view.nowMs),
-    Schedules: schedulesOf(details.schedules, view.nowMs),
+    Schedules: { ...schedules, ...asKnown(schedules, view.isOutdated) },
     Backups: backups === undefined ? hidden : backupsOf(backups, project, details, view.nowMs),
     Variables: storedVariables(details),
   };
 }
 
-/** A service that exists only for its scheduled commands has no replicas, and `stop` suspends those commands. */
-export function withSchedules(project: ShownProject, details: ProjectDetails | null): ShownProject {
-  const isScheduled = details?.schedules?.some(({ isSuspended }) => !isSuspended) === true;
-  return isScheduled && project.tone === 'idle' ? { ...project, status: 'Runs on a schedule' } : project;
-}
-
-function healthOf({ status, tone, services, addresses, claims }: ShownProject): Finding {
-  const isAiling = (each: Marked): boolean => each.tone === 'bad' || each.tone === 'warn';
+function healthOf({ status, tone, services, addresses, claims, problems }: ShownProject): Finding {
   const [first, ...others] = [
     ...addresses.filter(isAiling).map((each) => `${each.text}: ${each.status.toLowerCase()}`),
     ...services.filter(isAiling).map((each) => `${each.name}: ${each.status.toLowerCase()}`),
@@ -57,6 +53,7 @@ function healthOf({ status, tone, services, addresses, claims }: ShownProject): 
   ];
   if (first !== undefined)
     return { status, tone, detail: others.length === 0 ? first : `${first}, and ${others.length} more` };
+  if (problems[0] !== undefined) return { status, tone, detail: headlineOf(problems[0]) };
   const count = new Set(services.map(({ service }) => service)).size;
   return { status, tone, detail: `${plural(count, 'service')}, ${plural(claims.length, 'volume')}` };
 }
@@ -75,12 +72,19 @@ function releaseOf({ releases, deployments }: ProjectDetails, nowMs: number): Fi
   }
   if (current === undefined)
     return { status: deployments.length === 0 ? 'None' : 'Not numbered', tone: 'idle', detail: '' };
-  const origin = [
-    current.atMs !== null && `${durationText(nowMs - current.atMs)} ago`,
-    current.user !== undefined && `by ${current.user}`,
+  return { status: `Release ${current.number}`, tone: 'good', detail: originOf(current, releases ?? [], nowMs) };
+}
+
+/** When a release became the current one. Its user made its first deployment, and not a rollback to it. */
+function originOf(current: ReleaseView, releases: readonly ReleaseView[], nowMs: number): string {
+  const sinceMs = current.currentAtMs ?? current.atMs;
+  const isReturn = releases.some(({ number, atMs }) => number > current.number && (atMs ?? 0) <= (sinceMs ?? -1));
+  const parts = [
+    sinceMs !== null && `${isReturn ? 'rolled back to it ' : ''}${durationText(nowMs - sinceMs)} ago`,
+    !isReturn && current.user !== undefined && `by ${current.user}`,
     current.commit !== undefined && `commit ${current.commit.slice(0, 8)}`,
   ];
-  return { status: `Release ${current.number}`, tone: 'good', detail: origin.filter(Boolean).join(', ') };
+  return parts.filter(Boolean).join(', ');
 }
 
 function schedulesOf(schedules: readonly ScheduleView[] | null | undefined, nowMs: number): Finding {

@@ -1,13 +1,16 @@
 // Builds the dashboard's view of a project: its services, its addresses and its overall status.
 
 import type { DomainStatus } from '../../../../cluster/objects/network/domain.ts';
-import type { ClaimView, ProjectView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import type { ClaimView, ProblemView, ProjectView, ServiceView } from '../../../../cluster/protocol/dashboard.ts';
+import { asKnown, isTrouble, markOfProblem, unknown } from './health.ts';
 import type { Marked, ShownApplication, View } from './view.ts';
 
 export interface ShownProject extends ProjectView, Marked {
   readonly services: readonly ShownApplication[];
   readonly addresses: readonly Address[];
   readonly claims: readonly ClaimView[];
+  /** Worst first, without advice. */
+  readonly problems: readonly ProblemView[];
 }
 
 export interface Address extends Marked {
@@ -45,19 +48,26 @@ export function shownProject(view: View, project: ProjectView): ShownProject {
     ...(view.workloads.services ?? [])
       .filter((each) => isOwn(each) && each.type === 'LoadBalancer')
       .flatMap(portAddresses),
-  ];
-  const parts = { services, addresses, claims: view.claims.filter(isOwn) };
-  return { ...project, ...parts, ...markOf(parts) };
+  ].map((address) => ({ ...address, ...asKnown(address, view.isOutdated) }));
+  const problems = view.problems.filter(isOwn).filter(isTrouble);
+  const parts = { services, addresses, claims: view.claims.filter(isOwn), problems };
+  const isScheduled = view.applications.some((each) => isOwn(each) && each.isScheduled);
+  return { ...project, ...parts, ...markOf(parts, isScheduled, view.isOutdated) };
 }
 
-function domainAddress({ host, state, isSecure, message, outage }: DomainStatus): Address {
+function domainAddress(domain: DomainStatus): Address {
+  const { host, state, isSecure, message } = domain;
   const url = `${isSecure ? 'https' : 'http'}://${host}`;
-  // Show `outage` unless `state` already reports a failure. `state` doesn't reflect whether the site's database is
-  // down, and isn't updated while the cluster has no quorum.
-  const isExplained = outage === undefined || state === 'Failing' || state === 'Waiting';
-  const mark = isExplained ? { ...domainMarks[state], cause: message } : outageMarks[outage];
+  const mark = outageMarkOf(domain) ?? { ...domainMarks[state], cause: message };
   return { text: host, ...(!host.includes('*') && { url }), ...mark };
 }
+
+/**
+ * Null if there is no outage, or `state` already reports a failure. `state` doesn't reflect whether the site's database
+ * is down, and isn't updated while the cluster has no quorum.
+ */
+export const outageMarkOf = ({ state, outage }: DomainStatus): (Marked & { cause: string }) | null =>
+  outage === undefined || state === 'Failing' || state === 'Waiting' ? null : outageMarks[outage];
 
 /** An address that the cluster doesn't probe. It shows as not checked, unless `cause` says why it isn't served. */
 const uncheckedAddress = (text: string, cause: string): Address => ({
@@ -68,19 +78,28 @@ const uncheckedAddress = (text: string, cause: string): Address => ({
 
 function portAddresses({ ports, external, cause }: ServiceView): Address[] {
   return ports.map((text) => {
-    const port = `${Number.parseInt(text, 10)}${text.endsWith('/UDP') ? '/udp' : ''}`;
+    const port = `${text.replace(/[:/].*/, '')}${text.endsWith('/UDP') ? '/udp' : ''}`;
     const hosts = external.slice(0, hostsMax).map((host) => (host.includes(':') ? `[${host}]` : host));
     return uncheckedAddress(hosts.map((host) => `${host}:${port}`).join(', ') || `Port ${port}`, cause);
   });
 }
 
-function markOf({ services, addresses, claims }: Pick<ShownProject, 'services' | 'addresses' | 'claims'>): Marked {
-  if (services.every(({ tone }) => tone === 'idle')) {
-    const isStopped = services.length > 0 && services.every(({ desired, outcome }) => desired === 0 || outcome);
-    return { status: isStopped ? 'Stopped' : 'No running services listed', tone: 'idle' };
-  }
-  const tones = [...services, ...addresses].map(({ tone }) => tone);
+function markOf(
+  { services, addresses, claims, problems }: Pick<ShownProject, 'services' | 'addresses' | 'claims' | 'problems'>,
+  isScheduled: boolean,
+  isOutdated: boolean,
+): Marked {
+  const isIdle = services.every(({ tone }) => tone === 'idle');
+  // The addresses of a stopped project lead nowhere, as its owner wants.
+  const parts = isIdle ? [] : [...services, ...addresses];
+  const tones = [...parts, ...problems.map(markOfProblem)].map(({ tone }) => tone);
   if (tones.includes('bad')) return { status: 'Failing', tone: 'bad' };
-  if (tones.includes('warn') || !claims.every(isHealthyClaim)) return { status: 'Needs attention', tone: 'warn' };
-  return { status: 'Running', tone: 'good' };
+  if (isOutdated) return unknown;
+  if (tones.includes('warn') || (!isIdle && !claims.every(isHealthyClaim)))
+    return { status: 'Needs attention', tone: 'warn' };
+  if (!isIdle) return { status: 'Running', tone: 'good' };
+  // A service that exists only for its scheduled commands has no replicas, and `stop` suspends those commands.
+  if (isScheduled) return { status: 'Runs on a schedule', tone: 'idle' };
+  const isStopped = services.length > 0 && services.every(({ desired, outcome }) => desired === 0 || outcome);
+  return { status: isStopped ? 'Stopped' : 'No running services listed', tone: 'idle' };
 }

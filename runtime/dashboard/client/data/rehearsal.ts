@@ -20,6 +20,8 @@ const trial = z.object({
 const schema = z.object({
   survives: z.boolean(),
   applications: z.array(z.object({ id: z.string() })),
+  placement: z.optional(z.array(z.object({ name: z.string(), node: z.string(), application: z.string() }))),
+  voters: z.optional(z.array(z.string())),
   trials: z.array(trial),
   assumptions: z.array(z.string()),
   unknowns: z.optional(z.array(z.string())),

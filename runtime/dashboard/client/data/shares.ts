@@ -36,7 +36,9 @@ export function sharesOf(nodes: readonly Sized[], usage: UsageView | null): Shar
   }
   return [
     share('CPU', 'cpuMilli', cores, ({ capacity }) => capacity?.cpuMilli ?? 0),
-    share('Memory', 'memoryBytes', bytesText, ({ capacity }) => capacity?.memoryBytes ?? 0),
+    share('Memory', 'memoryBytes', bytesText, ({ capacity }, use) =>
+      Math.max(capacity?.memoryBytes ?? 0, use.memoryCapacityBytes ?? 0),
+    ),
     share('Disk', 'diskBytes', bytesText, (_, use) => use.diskCapacityBytes ?? 0),
   ].filter(({ total }) => total > 0);
 }

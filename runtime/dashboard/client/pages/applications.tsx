@@ -2,14 +2,14 @@
 
 import type { VNode } from 'preact';
 import { capitalize, clockTime, shortImage } from '../data/format.ts';
+import { causeOf, isAiling } from '../data/health.ts';
 import { href } from '../data/route.ts';
-import { causeOf } from '../data/view.ts';
 import type { PageProps, ShownApplication } from '../data/view.ts';
 import { Events } from '../parts/events.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { Facts, Heading, Lines, Status, Table, Tabs } from '../parts/layout.tsx';
-import { ApplicationLogs } from '../parts/logs.tsx';
-import { Banner, Empty } from '../parts/notices.tsx';
+import { ApplicationLogs, LogLink } from '../parts/logs.tsx';
+import { Banner, Empty, Missing, Prose } from '../parts/notices.tsx';
 import { PodMarks, PodTable } from '../parts/pods.tsx';
 
 const nodeCount = ({ pods }: ShownApplication): number =>
@@ -84,10 +84,14 @@ function ApplicationTable({ applications }: { applications: readonly ShownApplic
 function Application({ view, route }: PageProps): VNode {
   const application = view.applications.find(({ id }) => id === route.path.slice(1).join('/'));
   if (application === undefined) {
-    return <Empty title="No such application">It was deleted, or your roles don’t let you list it.</Empty>;
+    return (
+      <Missing view={view} namespace={route.path[1] ?? ''} title="No such application">
+        It was deleted, or your roles don’t let you list it.
+      </Missing>
+    );
   }
   const { namespace, kind, name, pods } = application;
-  const cause = application.tone === 'bad' || application.tone === 'warn' ? causeOf(application) : '';
+  const cause = isAiling(application) ? causeOf(application) : '';
   const { lastEnd } = application;
   const facts = {
     Status: <Status {...application} />,
@@ -100,7 +104,7 @@ function Application({ view, route }: PageProps): VNode {
   const tabs = {
     Pods: <PodTable pods={pods} nowMs={view.nowMs} />,
     Events: <Events namespace={namespace} kind={kind} name={name} nowMs={view.nowMs} />,
-    Logs: <ApplicationLogs pods={pods} route={route} />,
+    Logs: <ApplicationLogs application={application} route={route} />,
   };
   return (
     <>
@@ -109,7 +113,7 @@ function Application({ view, route }: PageProps): VNode {
       </Heading>
       {cause && (
         <Banner tone={application.tone} title={application.status}>
-          {capitalize(cause)}
+          <Prose text={capitalize(cause)} /> <LogLink application={application} />
         </Banner>
       )}
       <Facts facts={facts} />

@@ -11,6 +11,7 @@ import { sitesHeadline } from '../../../../cluster/protocol/sites.ts';
 import type { Marked, PageProps, Tone, View } from '../data/view.ts';
 import { NeedsAttention, SinglePoints } from '../parts/attention.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
+import { PolledGpus } from '../parts/gpus.tsx';
 import { History } from '../parts/history.tsx';
 import { Card, Facts, Heading } from '../parts/layout.tsx';
 import { bareNode, ClusterMap, roomyNodesMax } from '../parts/map.tsx';
@@ -57,6 +58,7 @@ export function ClusterPage({ view, route }: PageProps): VNode {
           To see the leader, the voters and all nodes, you need a role that can list nodes.
         </Heading>
         {projects}
+        <NeedsAttention view={view} />
         {map}
       </>
     );
@@ -81,6 +83,7 @@ export function ClusterPage({ view, route }: PageProps): VNode {
         <div class="stack">
           {map}
           {isSmall && problems}
+          {view.nodes.some(({ hasGpus }) => hasGpus) && <PolledGpus />}
         </div>
         <div class="stack">
           {!isSmall && problems}
@@ -95,8 +98,12 @@ export function ClusterPage({ view, route }: PageProps): VNode {
 
 type Verdict = readonly [tone: Tone, title: string, explanation: string];
 
+const unknownVerdict: Verdict = ['idle', 'The cluster’s state is unknown', 'Below is what was last known.'];
+
 function Headline({ view, broken, outlook }: { view: View; broken: readonly string[]; outlook: Verdict }): VNode {
-  const [tone, title, explanation] = withSites(view, clusterVerdict(view, broken, outlook));
+  const [tone, title, explanation] = view.isLost
+    ? unknownVerdict
+    : withSites(view, clusterVerdict(view, broken, outlook));
   return (
     <div role="status">
       <Heading tone={tone} title={title}>
@@ -108,7 +115,7 @@ function Headline({ view, broken, outlook }: { view: View; broken: readonly stri
 
 function clusterVerdict(view: View, [first, ...others]: readonly string[], outlook: Verdict): Verdict {
   if (!view.quorum) return ['bad', 'No quorum', 'Pods keep running unless they are fenced. Writes need a leader.'];
-  if (first === undefined) return outlook;
+  if (first === undefined) return view.isOutdated ? unknownVerdict : outlook;
   const over = hasUncounted(view) ? 'over ' : '';
   const more = others.length === 0 ? '' : `, and ${over}${plural(others.length, 'more problem')}`;
   return ['bad', first + more, `${outlook[1]}. ${outlook[2]}`];
@@ -125,9 +132,9 @@ function withSites({ cluster, quorum }: View, verdict: Verdict): Verdict {
 
 function Summary({ view, cluster, usage }: { view: View; cluster: ClusterView; usage: UsageView | null }): VNode {
   const leader = view.nodes.find(({ role }) => role === 'leader');
-  const healthy = (all: readonly Marked[]): VNode => (
+  const healthy = (all: readonly Marked[], isUnknown = view.isOutdated): VNode => (
     <>
-      {all.filter((each) => each.tone === 'good').length} <small>of {all.length}</small>
+      {isUnknown ? 'Unknown' : all.filter((each) => each.tone === 'good').length} <small>of {all.length}</small>
     </>
   );
   const versions = new Set(view.nodes.map(({ version }) => version).filter(Boolean));
@@ -137,7 +144,7 @@ function Summary({ view, cluster, usage }: { view: View; cluster: ClusterView; u
         {leader?.name ?? 'None'} <small>term {cluster.term}</small>
       </>
     ),
-    'Nodes ready': healthy(view.nodes),
+    'Nodes ready': healthy(view.nodes, view.isLost),
     'Pods ready': healthy(view.pods.filter(({ health }) => health !== 'ended')),
     'Applications healthy': healthy(
       view.applications.filter(({ status }) => status !== 'Idle' && status !== 'Completed'),
@@ -184,7 +191,8 @@ function outlookOf({ survives, survival }: ClusterView): Verdict {
     return ['warn', 'One more failure can stop writes', 'The cluster has a quorum, but no voter to spare.'];
   const quorum = `The quorum lasts through ${plural(survives, 'more failure')}`;
   if (survival?.verdict === 'yes') {
-    const explanation = 'Any node can fail, even the leader. Its applications start elsewhere, with their data.';
+    const explanation =
+      'Any node can fail, even the leader. Its applications start elsewhere with their data, after a short interruption.';
     return ['good', 'Survives the failure of any node', survives > 1 ? `${explanation} ${quorum}.` : explanation];
   }
   if (survival?.verdict !== 'no')

@@ -8,11 +8,13 @@ import { Addresses } from '../parts/addresses.tsx';
 import { Certificates } from '../parts/certificates.tsx';
 import { Domains } from '../parts/domains.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
-import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
+import { Card, Heading, Lines, CurrentStatus, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
 
 export function NetworkPage({ view, route }: PageProps): VNode {
-  const { services = [], ingresses = [] } = view.workloads;
+  const { services = [], ingresses: routed = [] } = view.workloads;
+  const ingresses = routed.filter(({ kind }) => kind === undefined);
+  const shownRoutes = routed.filter(({ kind, name }) => kind === 'HTTPRoute' && matches(route, name));
   const shownServices = services.filter(({ name }) => matches(route, name));
   const shownIngresses = ingresses.filter(({ name }) => matches(route, name));
   const { addresses = [], certificates = [], domains = [] } = view.cluster ?? {};
@@ -56,6 +58,15 @@ export function NetworkPage({ view, route }: PageProps): VNode {
           </Table>
         )}
       </Card>
+      {shownRoutes.length > 0 && (
+        <Card title="HTTPRoutes">
+          <Table columns={['Name', 'Status', 'Namespace', 'Gateway', 'Address', 'Routes']}>
+            {shownRoutes.map((each) => (
+              <IngressRow key={qualifiedName(each)} ingress={each} />
+            ))}
+          </Table>
+        </Card>
+      )}
     </>
   );
 }
@@ -71,7 +82,7 @@ const ServiceRow = ({ service }: { service: ServiceView }): VNode => (
   <tr>
     <td>{service.name}</td>
     <td>
-      <StatusWithCause {...markOf(service)} cause={service.cause} />
+      <CurrentStatus {...markOf(service)} cause={service.cause} />
     </td>
     <td>{service.namespace}</td>
     <td>{service.type}</td>
@@ -85,21 +96,19 @@ const ServiceRow = ({ service }: { service: ServiceView }): VNode => (
   </tr>
 );
 
-function IngressRow({
-  ingress: { name, namespace, className, addresses, routes, cause },
-}: {
-  ingress: IngressView;
-}): VNode {
-  const mark: Marked = routes.some((route) => route.cause !== '')
-    ? { status: 'Broken route', tone: 'bad' }
-    : cause === ''
-      ? { status: 'Ready', tone: 'good' }
-      : { status: 'No address', tone: 'warn' };
+function ingressMarkOf({ addresses, routes, cause }: IngressView): Marked {
+  if (cause === '') return { status: 'Ready', tone: 'good' };
+  const isBroken = addresses.length > 0 || routes.some((route) => route.cause !== '');
+  return isBroken ? { status: 'Broken route', tone: 'bad' } : { status: 'No address', tone: 'warn' };
+}
+
+function IngressRow({ ingress }: { ingress: IngressView }): VNode {
+  const { name, namespace, className, addresses, routes, cause } = ingress;
   return (
     <tr>
       <td>{name}</td>
       <td>
-        <StatusWithCause {...mark} cause={cause} />
+        <CurrentStatus {...ingressMarkOf(ingress)} cause={cause} />
       </td>
       <td>{namespace}</td>
       <td>{className || '–'}</td>

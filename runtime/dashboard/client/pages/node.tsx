@@ -9,9 +9,10 @@ import { usePoll } from '../data/poll.ts';
 import type { PageProps } from '../data/view.ts';
 import { Details } from '../parts/details.tsx';
 import { Events } from '../parts/events.tsx';
+import { PolledGpus } from '../parts/gpus.tsx';
 import { Graphs } from '../parts/graphs.tsx';
 import { Facts, Heading, Status, Tabs } from '../parts/layout.tsx';
-import { Banner, Empty, Loaded, Prose } from '../parts/notices.tsx';
+import { Banner, Loaded, Missing, Prose } from '../parts/notices.tsx';
 import { PodTable } from '../parts/pods.tsx';
 import { nodeUsageFacts, useUsage } from '../parts/usage.tsx';
 import { Actors } from '../statechart/actors.tsx';
@@ -21,7 +22,11 @@ export function NodePage({ view, route }: PageProps): VNode {
   const usage = useUsage({ name });
   const node = view.nodes.find((each) => each.name === name);
   if (node === undefined && view.cluster !== null)
-    return <Empty title="No such node">{name} is not in this cluster.</Empty>;
+    return (
+      <Missing view={view} namespace="" title="No such node">
+        {name} is not in this cluster.
+      </Missing>
+    );
   const facts = node && {
     Status: <Status {...node} />,
     Role: capitalize(node.role ?? 'no peer') + (node.isWitness ? ', witness' : ''),
@@ -50,6 +55,7 @@ export function NodePage({ view, route }: PageProps): VNode {
       ))}
       {facts && <Facts facts={facts} />}
       <Facts facts={nodeUsageFacts(node ? [node] : [], usage)} />
+      {node?.hasGpus && <PolledGpus name={name} />}
       <Tabs tabs={tabs} selected={route.query['tab']} />
       <Graphs path="node-history" of={{ name }} route={route} />
     </>

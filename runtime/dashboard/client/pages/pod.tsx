@@ -13,7 +13,7 @@ import { Details } from '../parts/details.tsx';
 import { Events } from '../parts/events.tsx';
 import { Facts, Heading, Status, Table, Tabs } from '../parts/layout.tsx';
 import { Logs } from '../parts/logs.tsx';
-import { Banner, Loaded } from '../parts/notices.tsx';
+import { Banner, Loaded, Prose } from '../parts/notices.tsx';
 import { NodeLink } from '../parts/pods.tsx';
 import { useTexts, useUsage } from '../parts/usage.tsx';
 import { Actors } from '../statechart/actors.tsx';
@@ -68,7 +68,7 @@ export function PodPage({ view, route }: PageProps): VNode {
       </Heading>
       {summary?.cause && (
         <Banner tone={summary.tone} title={summary.status}>
-          {capitalize(summary.cause)}
+          <Prose text={capitalize(summary.cause)} />
         </Banner>
       )}
       {facts && <Facts facts={facts} />}

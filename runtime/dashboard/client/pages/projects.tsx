@@ -4,16 +4,17 @@ import type { VNode } from 'preact';
 import type { ProjectDetails } from '../../../../cluster/protocol/dashboard.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { usePoll } from '../data/poll.ts';
-import { summaryOf, withSchedules } from '../data/project-summary.ts';
+import { summaryOf } from '../data/project-summary.ts';
 import type { Finding } from '../data/project-summary.ts';
 import { shownProject } from '../data/projects.ts';
 import type { ShownProject } from '../data/projects.ts';
 import { href } from '../data/route.ts';
 import type { PageProps, View } from '../data/view.ts';
+import { ProjectProblems } from '../parts/attention.tsx';
 import { Commands } from '../parts/commands.tsx';
 import { Graphs } from '../parts/graphs.tsx';
 import { Card, Facts, Heading, StatusWithCause, Table, Tabs } from '../parts/layout.tsx';
-import { Empty, Loaded, NoneListed, Prose } from '../parts/notices.tsx';
+import { Empty, Loaded, Missing, NoneListed, Prose } from '../parts/notices.tsx';
 import { ProjectBackups, ProjectPoints, ProjectReleases } from '../parts/project-history.tsx';
 import { ProjectSchedules } from '../parts/project-schedules.tsx';
 import { ProjectServices } from '../parts/project-services.tsx';
@@ -26,7 +27,11 @@ export function ProjectsPage({ view, route }: PageProps): VNode {
   if (namespace !== undefined) {
     const project = projects.find((each) => each.namespace === namespace);
     if (project === undefined)
-      return <Empty title="No such project">It was deleted, or your roles don’t let you list its pods.</Empty>;
+      return (
+        <Missing view={view} namespace={namespace} title="No such project">
+          It was deleted, or your roles don’t let you list its pods.
+        </Missing>
+      );
     return <Project project={shownProject(view, project)} view={view} route={route} />;
   }
   return (
@@ -52,10 +57,10 @@ function Project({ project, view, route }: PageProps & { project: ShownProject }
   return (
     <>
       <Heading title={name} tone={project.tone}>
-        {withSchedules(project, details).status}, in the namespace{' '}
-        <a href={href(['applications'], { namespace })}>{namespace}</a>
+        {project.status}, in the namespace <a href={href(['applications'], { namespace })}>{namespace}</a>
       </Heading>
       <Loaded from={polled}>{(loaded) => <Summary findings={summaryOf(project, loaded, view)} />}</Loaded>
+      <ProjectProblems view={view} project={project} />
       <Card title="Addresses">
         <Addresses project={project} />
       </Card>

@@ -1,17 +1,26 @@
 // The result of a rehearsal on the cluster map, one failure at a time.
 
 import type { VNode } from 'preact';
-import { hasWeakness, isSurvived, severity, verdict } from '../../../../sdk/rehearsal.ts';
-import type { Outcome, Rehearsal, Trial } from '../../../../sdk/rehearsal.ts';
-import { byName, capitalize, plural } from '../data/format.ts';
+import { severity, verdict } from '../../../../sdk/rehearsal.ts';
+import type { Rehearsal, Trial } from '../../../../sdk/rehearsal.ts';
+import { byName, capitalize } from '../data/format.ts';
+import {
+  alreadyDown,
+  alreadyDownIn,
+  hasChangedSince,
+  markOfOutcome,
+  markOfPod,
+  markOfTrial,
+  titleOf,
+} from '../data/rehearsal-marks.ts';
 import { hrefWith } from '../data/route.ts';
-import type { Marked, PageProps, View } from '../data/view.ts';
+import type { PageProps, View } from '../data/view.ts';
 import { Card, Status, Table } from '../parts/layout.tsx';
 import { bareNode, ClusterMap } from '../parts/map.tsx';
 import type { MapNode } from '../parts/map.tsx';
 import { Banner, Prose } from '../parts/notices.tsx';
 
-const legend = { good: 'Stays up', warn: 'Application degraded', bad: 'Application down', idle: 'Not rehearsed' };
+const legend = { good: 'Stays up', warn: 'Application degraded', bad: 'Application down', idle: 'Stopped or unknown' };
 
 const worstOf = ({ quorumLost, outcomes }: Trial): number =>
   quorumLost ? Number.MAX_SAFE_INTEGER : Math.max(0, ...Object.values(outcomes).map(severity));
@@ -24,13 +33,14 @@ export function RehearsalResult({
 }: PageProps & { rehearsal: Rehearsal; source: string }): VNode {
   const trials = rehearsal.trials.toSorted((a, b) => worstOf(b) - worstOf(a));
   const selected = trials.find(({ failure }) => failure.title === route.query['failure']) ?? trials[0];
-  const title =
-    rehearsal.result === 'unknown'
-      ? 'No weakness was found, but not everything could be judged'
-      : `Survives ${trials.filter(isSurvived).length} of ${plural(trials.length, 'rehearsed failure')}`;
   return (
     <>
-      <Banner tone={rehearsal.survives ? 'good' : 'warn'} title={title}>
+      {isOfCluster(rehearsal, view) && hasChangedSince(rehearsal, view) && (
+        <Banner tone="warn" title="Outdated">
+          Pods have changed since this rehearsal. The map shows where they ran then.
+        </Banner>
+      )}
+      <Banner tone={rehearsal.survives ? 'good' : 'warn'} title={titleOf(rehearsal)}>
         <span aria-live="off">{source}.</span>
       </Banner>
       <div class="columns">
@@ -42,7 +52,7 @@ export function RehearsalResult({
               </Banner>
             )}
             <TrialMap view={view} rehearsal={rehearsal} trial={selected} />
-            <Outcomes trial={selected} />
+            <Outcomes rehearsal={rehearsal} trial={selected} />
           </Card>
         )}
         <div class="stack">
@@ -50,8 +60,8 @@ export function RehearsalResult({
             <nav class="picker" aria-label="Failures, worst first">
               {trials.map((trial, index) => (
                 <a key={index} href={hrefWith({ failure: trial.failure.title })} aria-current={trial === selected}>
-                  <Status tone={isSurvived(trial) ? 'good' : 'bad'} status={trial.failure.title} />
-                  <small>{isSurvived(trial) ? 'survived' : hasWeakness(trial) ? 'weakness' : 'unknown'}</small>
+                  <Status tone={markOfTrial(trial).tone} status={trial.failure.title} />
+                  <small>{markOfTrial(trial).status}</small>
                 </a>
               ))}
             </nav>
@@ -63,49 +73,62 @@ export function RehearsalResult({
   );
 }
 
-function markOf(outcome: Outcome | undefined): Marked {
-  if (outcome === undefined) return { tone: 'good', status: 'Stays up' };
-  if (outcome.losesData) return { tone: 'bad', status: 'Loses its data' };
-  return outcome.downSeconds === 0 ? { tone: 'warn', status: 'Degraded' } : { tone: 'bad', status: 'Down' };
-}
-
+/** Draws the cluster as it was rehearsed, which may differ from today's. */
 function TrialMap({ view, rehearsal, trial }: { view: View; rehearsal: Rehearsal; trial: Trial }): VNode {
-  const names = [...new Set(rehearsal.trials.flatMap(({ failure }) => failure.nodes))];
-  const live = new Set(view.nodes.map(({ name }) => name));
-  const isThisCluster = names.every((name) => live.has(name));
+  const { placement, voters = [] } = rehearsal;
+  const names = new Set([...nodeNamesIn(rehearsal), ...voters, ...(placement ?? []).map(({ node }) => node)]);
+  const live = new Map(isOfCluster(rehearsal, view) ? view.nodes.map((node) => [node.name, node]) : []);
   const status = trial.failure.kind === 'drain' ? 'Drained' : 'Fails';
-  const nodes = (isThisCluster ? view.nodes : names.map(bareNode).sort(byName)).map((node): MapNode =>
-    trial.failure.nodes.includes(node.name) ? { ...node, status, tone: 'bad' } : node,
-  );
-  const rehearsed = new Set(rehearsal.applications.map(({ id }) => id));
-  const pods = view.pods
-    .filter(({ health, node }) => isThisCluster && health !== 'ended' && node !== '')
-    .map((pod) => {
-      if (!rehearsed.has(pod.application)) return { ...pod, tone: 'idle' as const, status: 'Not rehearsed' };
-      const outcome = trial.outcomes[pod.application];
-      const isSpared = outcome?.downSeconds === 0 && !trial.failure.nodes.includes(pod.node);
-      return { ...pod, ...markOf(isSpared ? undefined : outcome) };
-    });
+  const nodes = [...names].map((name): MapNode => {
+    const { zone = '', isWitness } = live.get(name) ?? {};
+    const node = { ...bareNode(name), zone, ...(isWitness && { isWitness }) };
+    const role = voters.includes(name) ? 'voter' : null;
+    return trial.failure.nodes.includes(name) ? { ...node, role, status, tone: 'bad' } : { ...node, role };
+  });
+  const down = new Set(alreadyDownIn(rehearsal));
+  const pods = (placement ?? []).map((pod) => ({
+    ...pod,
+    namespace: pod.application.split('/')[0] ?? '',
+    ...markOfPod(pod, trial, down),
+  }));
   return (
     <>
-      {!isThisCluster && (
-        <p class="muted">These are not the nodes that you see in this cluster, so no pods are drawn.</p>
-      )}
-      <ClusterMap nodes={nodes} pods={pods} legend={legend} />
+      {placement === undefined && <p class="muted">This result doesn’t say where the pods ran, so none are drawn.</p>}
+      <ClusterMap nodes={nodes.sort(byName)} pods={pods.sort(byName)} legend={legend} />
     </>
   );
 }
 
-function Outcomes({ trial }: { trial: Trial }): VNode {
-  const outcomes = Object.entries(trial.outcomes).sort(([, a], [, b]) => severity(b) - severity(a));
-  if (outcomes.length === 0) return <p>Every application stays up.</p>;
+const nodeNamesIn = ({ trials }: Rehearsal): string[] => trials.flatMap(({ failure }) => failure.nodes);
+
+/** A saved result may be that of another cluster, or of manifests. */
+function isOfCluster(rehearsal: Rehearsal, view: View): boolean {
+  const rehearsed = new Set(nodeNamesIn(rehearsal));
+  return view.nodes.some(({ name }) => rehearsed.has(name));
+}
+
+function Outcomes({ rehearsal, trial }: { rehearsal: Rehearsal; trial: Trial }): VNode {
+  const down = alreadyDownIn(rehearsal);
+  const outcomes = Object.entries(trial.outcomes)
+    .filter(([id]) => !down.includes(id))
+    .sort(([, a], [, b]) => severity(b) - severity(a));
+  if (outcomes.length + down.length === 0) return <p>Every application stays up.</p>;
   return (
     <Table columns={['Application', 'Outcome', 'Why']}>
+      {down.map((id) => (
+        <tr key={id}>
+          <td>{id}</td>
+          <td>
+            <Status {...alreadyDown} />
+          </td>
+          <td class="wrap">It had too few ready pods before any failure.</td>
+        </tr>
+      ))}
       {outcomes.map(([id, outcome]) => (
         <tr key={id}>
           <td>{id}</td>
           <td>
-            <Status tone={markOf(outcome).tone} status={capitalize(verdict(outcome))} />
+            <Status tone={markOfOutcome(outcome).tone} status={capitalize(verdict(outcome))} />
           </td>
           <td class="wrap">
             <Prose text={outcome.why} />

@@ -1,6 +1,7 @@
 // The claims, with the copies of their volumes and the pods that use them; backups; pushed images.
 
 import type { VNode } from 'preact';
+import { useContext } from 'preact/hooks';
 import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
 import type { ClaimView } from '../../../../cluster/protocol/dashboard.ts';
 import { capitalize, qualifiedName } from '../data/format.ts';
@@ -9,7 +10,7 @@ import { Backups } from '../parts/backups.tsx';
 import { Filters, matches } from '../parts/filters.tsx';
 import { PushedImages } from '../parts/images.tsx';
 import { Drills } from '../parts/drills.tsx';
-import { Card, Heading, Lines, StatusWithCause, Table } from '../parts/layout.tsx';
+import { Card, CurrentStatus, Heading, IsOutdated, Lines, Table } from '../parts/layout.tsx';
 import { NoneListed } from '../parts/notices.tsx';
 import { NodeLink, PodLink } from '../parts/pods.tsx';
 import { progressText } from '../../../../cluster/objects/records/backups/task-progress.ts';
@@ -91,9 +92,10 @@ export function ClaimTable({ claims, pods }: { claims: readonly ClaimView[]; pod
 }
 
 function ClaimRow({ claim, pods }: { claim: ClaimView; pods: readonly ShownPod[] }): VNode {
+  const inSyncTone = useContext(IsOutdated) ? 'idle' : 'good';
   const copies = (claim.copies?.all ?? []).map(({ node, state }) => (
     <span key={node} class="status">
-      <i class={`mark ${state === 'InSync' ? 'good' : 'warn'}`} />
+      <i class={`mark ${state === 'InSync' ? inSyncTone : 'warn'}`} />
       <NodeLink name={node} />
       <small>{state === 'InSync' ? 'in sync' : state.toLowerCase()}</small>
     </span>
@@ -102,7 +104,7 @@ function ClaimRow({ claim, pods }: { claim: ClaimView; pods: readonly ShownPod[]
     <tr>
       <td>{claim.name}</td>
       <td>
-        <StatusWithCause status={claim.status} tone={tones[claim.status]} cause={claim.cause} />
+        <CurrentStatus status={claim.status} tone={tones[claim.status]} cause={claim.cause} />
       </td>
       <td>{claim.namespace}</td>
       <td>{claim.storageClass || '–'}</td>

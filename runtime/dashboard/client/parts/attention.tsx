@@ -1,52 +1,70 @@
 // The front page's lists of what is wrong, and of what one failure would stop. Each item has its cause.
 
 import type { VNode } from 'preact';
-import type { Listed } from '../../../../cluster/protocol/dashboard.ts';
+import { subjectOf } from '../../../../cluster/objects/kinds/applications.ts';
+import type { Listed, ProblemView } from '../../../../cluster/protocol/dashboard.ts';
 import { capitalize } from '../data/format.ts';
 import type { Survival } from '../../../../cluster/protocol/dependencies.ts';
+import { isOutage, isTrouble } from '../data/health.ts';
 import { flattened, problemsOf } from '../data/problems.ts';
 import type { ShownProblem } from '../data/problems.ts';
+import type { ShownProject } from '../data/projects.ts';
 import { href } from '../data/route.ts';
-import { causeOf } from '../data/view.ts';
 import type { ShownApplication, View } from '../data/view.ts';
 import { Card } from './layout.tsx';
+import { LogLink } from './logs.tsx';
 import { Prose } from './notices.tsx';
 
 const openItems = 4;
+/** Outages are never folded away, up to about a screen of them. */
+const openOutagesMax = 20;
 
 export function NeedsAttention({ view }: { view: View }): VNode {
   const { services = [], ingresses = [] } = view.workloads;
   const problems = problemsOf(view);
-  const all = flattened(problems);
-  const subjects = new Set(all.map(({ subject }) => subject));
+  const subjects = new Set(flattened(problems).map(({ subject }) => subject));
   const claims = view.claims.filter(({ namespace, name }) => !subjects.has(`claim/${namespace}/${name}`));
-  const unhealthy = view.applications.filter(
-    (application) =>
-      ['Down', 'Degraded', 'Failed'].includes(application.status) &&
-      !all.some((each) => each.application === application),
+  const unreportedRoutes = ingresses.filter(
+    ({ kind, namespace, name }) => kind === 'HTTPRoute' && !subjects.has(`httproute/${namespace}/${name}`),
   );
-  const listed = (isBroken: boolean): VNode[] =>
-    problems.filter(({ headline }) => (headline !== null) === isBroken).map(itemOf);
   const items = [
-    ...listed(true),
-    ...unhealthy.map((application) => (
-      <li key={application.id}>
-        {linkTo(application)} {application.status === 'Failed' ? 'has failed' : `has ${application.ready} pods ready`}.{' '}
-        <span class="muted">{capitalize(causeOf(application))}</span>
-      </li>
-    )),
+    ...problems.filter(isTrouble).map(itemOf),
     ...itemsOf('Claim', 'storage', claims),
-    ...itemsOf('Ingress', 'network', ingresses),
+    ...itemsOf(
+      'Ingress',
+      'network',
+      ingresses.filter(({ kind }) => kind === undefined),
+    ),
+    ...itemsOf('HTTPRoute', 'network', unreportedRoutes),
     ...itemsOf('Service', 'network', services),
-    ...listed(false),
+    ...problems.filter((problem) => !isTrouble(problem)).map(itemOf),
   ];
-  return <Notes title="Needs attention" items={items} />;
+  return <Notes title="Needs attention" items={items} openCount={openCountOf(problems)} />;
 }
 
-const itemOf = ({ message, application, consequences = [] }: ShownProblem): VNode => (
+/** The problems of one project. */
+export function ProjectProblems({ view, project }: { view: View; project: ShownProject }): VNode {
+  const items = project.problems.map((problem) => {
+    const application = view.applications.find((each) => subjectOf(each) === problem.subject);
+    return itemOf({ ...problem, application });
+  });
+  return <Notes title="Needs attention" items={items} openCount={openCountOf(project.problems)} />;
+}
+
+const openCountOf = (problems: readonly ProblemView[]): number =>
+  Math.min(openOutagesMax, Math.max(openItems, problems.findLastIndex(isOutage) + 1));
+
+const itemOf = ({ message, application, consequences = [] }: Omit<ShownProblem, 'headline'>): VNode => (
   <li key={message}>
-    <Prose text={message} /> {application && <>Go to {linkTo(application)}.</>}
-    {consequences.length > 0 && <ul class="consequences">{consequences.map(itemOf)}</ul>}
+    <Prose text={message} />{' '}
+    {application && (
+      <>
+        Go to {linkTo(application)}. <LogLink application={application} />
+      </>
+    )}
+    {consequences.length > 0 && (
+      <Folded class="consequences" items={consequences.map(itemOf)} openCount={openOutagesMax} />
+    )}
   </li>
 );
 
@@ -80,7 +98,7 @@ export function SinglePoints({ survival }: { survival: Survival }): VNode {
     )),
     ...caveats.map((caveat) => <li key={caveat}>{caveat}</li>),
   ];
-  return <Notes title="Single points of failure" items={items} />;
+  return <Notes title="Single points of failure" items={items} openCount={openItems} />;
 }
 
 const fullNameOf = ({ namespace, name }: Pick<ShownApplication, 'namespace' | 'name'>): string =>
@@ -90,17 +108,28 @@ const linkTo = ({ namespace, kind, name }: ShownApplication): VNode => (
   <a href={href(['applications', namespace, kind, name])}>{fullNameOf({ namespace, name })}</a>
 );
 
-function Notes({ title, items }: { title: string; items: readonly VNode[] }): VNode | null {
-  if (items.length === 0) return null;
+interface Items {
+  readonly items: readonly VNode[];
+  readonly openCount: number;
+}
+
+function Notes({ title, ...list }: Items & { title: string }): VNode | null {
+  if (list.items.length === 0) return null;
   return (
     <Card title={title}>
-      <ul class="notes">{items.slice(0, openItems)}</ul>
-      {items.length > openItems && (
-        <details>
-          <summary>{items.length - openItems} more</summary>
-          <ul class="notes">{items.slice(openItems)}</ul>
-        </details>
-      )}
+      <Folded class="notes" {...list} />
     </Card>
   );
 }
+
+const Folded = ({ class: name, items, openCount }: Items & { class: string }): VNode => (
+  <>
+    <ul class={name}>{items.slice(0, openCount)}</ul>
+    {items.length > openCount && (
+      <details>
+        <summary>{items.length - openCount} more</summary>
+        <ul class={name}>{items.slice(openCount)}</ul>
+      </details>
+    )}
+  </>
+);

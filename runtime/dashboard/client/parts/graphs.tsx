@@ -75,7 +75,7 @@ function AllGraphs({ whole }: { whole: UsageHistory }): VNode {
         {names.length > 0 && (
           <small>
             Grey stretches weren’t measured. A dashed line is a limit, and vertical lines are the events below.
-            {!names.includes('node') && ' A service’s memory is that of its largest replica.'}
+            {!names.includes('node') && ' A service’s memory is that of its largest replica, without page cache.'}
           </small>
         )}
         <ol class="history">

@@ -1,7 +1,10 @@
 // The building blocks of a page.
 
+import { createContext } from 'preact';
 import type { ComponentChildren, VNode } from 'preact';
+import { useContext } from 'preact/hooks';
 import { capitalize } from '../data/format.ts';
+import { asKnown } from '../data/health.ts';
 import { hrefWith } from '../data/route.ts';
 import type { Marked, Tone } from '../data/view.ts';
 import { Prose } from './notices.tsx';
@@ -63,6 +66,14 @@ export const StatusWithCause = ({
     )}
   </>
 );
+
+/** Whether the state may have changed unseen. */
+export const IsOutdated = createContext(false);
+
+/** A status that is about the present, so that it is good only while the page is up to date. */
+export function CurrentStatus({ cause, ...mark }: Marked & { cause: string }): VNode {
+  return <StatusWithCause {...asKnown(mark, useContext(IsOutdated))} cause={cause} />;
+}
 
 /** A list within a table's cell. */
 export function Lines({ lines }: { lines: readonly ComponentChildren[] }): VNode {

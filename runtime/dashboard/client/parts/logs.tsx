@@ -4,18 +4,19 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { containersOf } from '../../../../cluster/objects/kinds/pod-containers.ts';
-import type { Pod } from '../../../../cluster/objects/types.ts';
+import type { ContainerStatus, Pod } from '../../../../cluster/objects/types.ts';
 import { getJson, podPath, request } from '../data/api.ts';
+import { isAiling, suspectOf } from '../data/health.ts';
 import { usePoll } from '../data/poll.ts';
-import { setQuery } from '../data/route.ts';
+import { href, setQuery } from '../data/route.ts';
 import type { Route } from '../data/route.ts';
-import type { ShownPod } from '../data/view.ts';
+import type { ShownApplication, ShownPod } from '../data/view.ts';
 import { Empty, Loaded } from './notices.tsx';
 
 const colorCodes = /\p{Cc}\[[\d;]*m/gu;
 
 export function Logs({ pod, route }: { pod: Pod; route: Route }): VNode {
-  const { container = pod.spec.containers[0]?.name ?? '', previous = 'false' } = route.query;
+  const { container = suspectContainerOf(pod), previous = 'false' } = route.query;
   const { logLinesMax, logBytesMax } = dashboardLimits;
   const query = new URLSearchParams({ container, previous, tailLines: `${logLinesMax}`, limitBytes: `${logBytesMax}` });
   const log = usePoll(`${podPath(pod.metadata.namespace ?? '', pod.metadata.name)}/log?${query}`, (path) =>
@@ -47,15 +48,46 @@ export function Logs({ pod, route }: { pod: Pod; route: Route }): VNode {
   );
 }
 
-export function ApplicationLogs({ pods, route }: { pods: readonly ShownPod[]; route: Route }): VNode {
-  const chosen = pods.find(({ name }) => name === route.query['pod']) ?? pods[0];
+/** The container that holds the pod up or has failed, or else its first. */
+function suspectContainerOf({ spec, status }: Pod): string {
+  const { initContainerStatuses: inits = [], containerStatuses: mains = [] } = status ?? {};
+  const isUnready = ({ ready, state }: ContainerStatus): boolean => ready !== true && state?.terminated?.exitCode !== 0;
+  const hasRestarted = ({ restartCount = 0 }: ContainerStatus): boolean => restartCount > 0;
+  const suspect = [...inits, ...mains].find(isUnready) ?? mains.find(hasRestarted);
+  return suspect?.name ?? spec.containers[0]?.name ?? '';
+}
+
+/** Leads to the log of the container that the application's problem names, for a crash to the run that crashed. */
+export function LogLink({ application }: { application: ShownApplication }): VNode | null {
+  const { namespace, kind, name, problem } = application;
+  const suspect = suspectOf(application);
+  if (suspect === undefined || suspect.node === '' || !isAiling(suspect)) return null;
+  const container = problem?.culprit?.container ?? '';
+  const query = { tab: 'logs', pod: suspect.name, container, previous: container === '' ? '' : 'true' };
+  return (
+    <a href={href(['applications', namespace, kind, name], query)} aria-label={`See the log of ${suspect.name}`}>
+      See the log.
+    </a>
+  );
+}
+
+export function ApplicationLogs({ application, route }: { application: ShownApplication; route: Route }): VNode {
+  const { pods } = application;
+  // The log that is being read stays, also when another pod begins to fail.
+  const shown = useRef<string | undefined>(undefined);
+  const named = (name: string | undefined): ShownPod | undefined => pods.find((pod) => pod.name === name);
+  const chosen = named(route.query['pod']) ?? named(shown.current) ?? suspectOf(application);
+  shown.current = chosen?.name;
   const polled = usePoll(chosen ? `${podPath(chosen.namespace, chosen.name)}?resourceVersion=0` : null, getJson<Pod>);
   if (chosen === undefined) return <Empty title="No pods" />;
   return (
     <>
       <label>
         Pod
-        <select value={chosen.name} onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '' })}>
+        <select
+          value={chosen.name}
+          onChange={(event) => setQuery({ pod: event.currentTarget.value, container: '', previous: '' })}
+        >
           {pods.map(({ name }) => (
             <option key={name}>{name}</option>
           ))}

@@ -5,9 +5,10 @@ import type { ComponentChildren, VNode } from 'preact';
 import { capitalize, plural } from '../data/format.ts';
 import { sectionsOf } from '../data/map-sections.ts';
 import { href } from '../data/route.ts';
-import type { ShownNode, ShownPod, Tone } from '../data/view.ts';
+import type { ShownNode, Tone } from '../data/view.ts';
 import { Status } from './layout.tsx';
 import { PodChips, PodMarks } from './pods.tsx';
+import type { MapPod } from './pods.tsx';
 
 export type MapNode = Pick<
   ShownNode,
@@ -31,7 +32,7 @@ export function ClusterMap({
   meters,
 }: {
   nodes: readonly MapNode[];
-  pods: readonly ShownPod[];
+  pods: readonly MapPod[];
   legend: Meanings;
   meters?: (node: MapNode) => VNode;
 }): VNode {
@@ -88,7 +89,7 @@ function Tile({
   children,
 }: {
   node: MapNode;
-  pods: readonly ShownPod[];
+  pods: readonly MapPod[];
   isRoomy: boolean;
   children: ComponentChildren;
 }): VNode {

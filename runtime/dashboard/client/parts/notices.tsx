@@ -2,8 +2,9 @@
 
 import type { ComponentChildren, VNode } from 'preact';
 import { capitalize } from '../data/format.ts';
+import { covers } from '../data/health.ts';
 import type { Polled } from '../data/poll.ts';
-import type { Tone } from '../data/view.ts';
+import type { Tone, View } from '../data/view.ts';
 
 interface Notice {
   readonly title: string;
@@ -26,6 +27,18 @@ export function Empty({ title, children }: Notice): VNode {
     </div>
   );
 }
+
+/** For an object that the view lacks. Only a current view of its namespace shows that it is gone. */
+export function Missing({ view, namespace, title, children }: Notice & { view: View; namespace: string }): VNode {
+  if (view.isOutdated) return <Empty title="Unknown">Whether it exists can’t be told until the cluster answers.</Empty>;
+  return covers(view, namespace) ? <Empty title={title}>{children}</Empty> : <Loading />;
+}
+
+const Loading = (): VNode => (
+  <p class="empty muted" role="status">
+    Loading…
+  </p>
+);
 
 export function NoneListed({ title, isFiltered }: { title: string; isFiltered: boolean }): VNode {
   return (
@@ -64,11 +77,6 @@ export function Loaded<T>({
       </>
     );
   }
-  if (error === null)
-    return (
-      <p class="empty muted" role="status">
-        Loading…
-      </p>
-    );
+  if (error === null) return <Loading />;
   return error.status === 403 ? <Forbidden>{message}</Forbidden> : <Empty title="Not available">{message}</Empty>;
 }

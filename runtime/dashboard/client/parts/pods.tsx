@@ -4,28 +4,31 @@ import type { VNode } from 'preact';
 import { durationText } from '../../../../cluster/objects/values/amounts.ts';
 import type { PodUse } from '../../../../cluster/protocol/dashboard.ts';
 import { plural } from '../data/format.ts';
+import { tonesByUrgency } from '../data/health.ts';
 import { href } from '../data/route.ts';
 import type { ShownPod } from '../data/view.ts';
 import { Status, Table } from './layout.tsx';
 import { NoneListed } from './notices.tsx';
 import { useTexts } from './usage.tsx';
 
-interface Pods {
-  readonly pods: readonly ShownPod[];
+/** What a chip or a mark needs. */
+export type MapPod = Pick<ShownPod, 'namespace' | 'name' | 'node' | 'status' | 'tone'>;
+
+interface Pods<Pod = MapPod> {
+  readonly pods: readonly Pod[];
 }
 
 const marksMax = 60;
-export const urgency = ['bad', 'warn', 'good', 'info', 'idle'];
 
-const podHref = ({ namespace, name }: ShownPod): string => href(['pods', namespace, name]);
-const describe = ({ namespace, name, status }: ShownPod): string => `${namespace}/${name}: ${status}`;
+const podHref = ({ namespace, name }: MapPod): string => href(['pods', namespace, name]);
+const describe = ({ namespace, name, status }: MapPod): string => `${namespace}/${name}: ${status}`;
 
 export const PodLink = ({ pod }: { pod: ShownPod }): VNode => <a href={podHref(pod)}>{pod.name}</a>;
 
 export const NodeLink = ({ name }: { name: string }): VNode =>
   name === '' ? <span class="muted">Not scheduled</span> : <a href={href(['nodes', name])}>{name}</a>;
 
-export function PodTable({ pods, nowMs, uses }: Pods & { nowMs: number; uses?: readonly PodUse[] }): VNode {
+export function PodTable({ pods, nowMs, uses }: Pods<ShownPod> & { nowMs: number; uses?: readonly PodUse[] }): VNode {
   if (pods.length === 0) return <NoneListed title="No pods" isFiltered={false} />;
   const used = (pod?: ShownPod): Record<string, string> =>
     uses === undefined
@@ -74,7 +77,9 @@ export function PodChips({ pods }: Pods): VNode {
 
 /** Marks are not tab stops. The keyboard reaches these pods through the page of their node or application. */
 export function PodMarks({ pods }: Pods): VNode {
-  const shown = pods.toSorted((a, b) => urgency.indexOf(a.tone) - urgency.indexOf(b.tone)).slice(0, marksMax);
+  const shown = pods
+    .toSorted((a, b) => tonesByUrgency.indexOf(a.tone) - tonesByUrgency.indexOf(b.tone))
+    .slice(0, marksMax);
   const healthy = pods.filter(({ tone }) => tone === 'good').length;
   return (
     <div class="marks" role="img" aria-label={`${plural(pods.length, 'pod')}, ${healthy} healthy`}>

@@ -1,30 +1,30 @@
 // Shows a project's services with their memory usage, and the log of the selected service.
 
 import type { VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { dashboardLimits } from '../../../../cluster/limits/dashboard.ts';
 import { bytesText } from '../../../../cluster/objects/values/amounts.ts';
-import type { WorkloadUse } from '../../../../cluster/protocol/memory.ts';
+import type { NamespaceUse, WorkloadUse } from '../../../../cluster/protocol/memory.ts';
 import { dashboardPath, getJson } from '../data/api.ts';
 import { clockTime } from '../data/format.ts';
+import { causeOf, isAiling } from '../data/health.ts';
 import { usePoll } from '../data/poll.ts';
 import type { ShownProject } from '../data/projects.ts';
 import { href, hrefWith } from '../data/route.ts';
-import { causeOf } from '../data/view.ts';
+import type { Route } from '../data/route.ts';
 import type { PageProps, ShownApplication } from '../data/view.ts';
 import { Commands } from './commands.tsx';
+import { Gpus } from './gpus.tsx';
 import { Card, StatusWithCause, Table } from './layout.tsx';
 import { ApplicationLogs } from './logs.tsx';
 import { NoneListed } from './notices.tsx';
 
-const columns = ['Service', 'Status', 'Ready', 'Restarts', 'Memory', 'Peak', 'Reserved', 'Suggested', 'Log'];
+const columns = ['Service', 'Status', 'Ready', 'Restarts', 'Memory', 'Peak', 'Reserved', 'Suggested'];
 
 export function ProjectServices({ project, view, route }: PageProps & { project: ShownProject }): VNode {
   const { name, namespace, services } = project;
-  const memory = usePoll(
-    dashboardPath('memory', { namespace }),
-    getJson<{ items: readonly WorkloadUse[] }>,
-    dashboardLimits.usageRefreshMs,
-  );
+  const memory = usePoll(dashboardPath('memory', { namespace }), getJson<NamespaceUse>, dashboardLimits.usageRefreshMs);
+  const hasGpus = memory.data?.gpus !== undefined;
   const chosen = services.find((each) => each.name === route.query['service']);
   const compose = `shoal compose -p ${name}`;
   const service = chosen?.service ?? 'SERVICE';
@@ -34,12 +34,13 @@ export function ProjectServices({ project, view, route }: PageProps & { project:
         {services.length === 0 ? (
           <NoneListed title="No services" isFiltered={false} />
         ) : (
-          <Table columns={columns}>
+          <Table columns={[...columns, ...(hasGpus ? ['GPU memory'] : []), 'Log']}>
             {services.map((each) => (
               <ServiceRow
                 key={each.id}
                 service={each}
                 use={memory.data?.items.find((use) => use.kind === each.kind && use.name === each.name)}
+                hasGpus={hasGpus}
                 nowMs={view.nowMs}
               />
             ))}
@@ -59,13 +60,26 @@ export function ProjectServices({ project, view, route }: PageProps & { project:
           }}
         />
       </Card>
-      {chosen && (
-        <Card title={`Log of ${chosen.name}`} tools={<a href={logHref('')}>Close</a>}>
-          <ApplicationLogs pods={chosen.pods} route={route} />
-          <Commands commands={{ 'The whole log, with earlier containers': `${compose} logs ${service}` }} />
-        </Card>
-      )}
+      <Gpus list={memory.data?.gpus} />
+      {chosen && <ServiceLog key={chosen.id} service={chosen} route={route} command={`${compose} logs ${service}`} />}
     </>
+  );
+}
+
+/** It opens below the table, so it brings itself into view and takes the focus. */
+function ServiceLog({ service, route, command }: { service: ShownApplication; route: Route; command: string }): VNode {
+  const box = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    box.current?.focus({ preventScroll: true });
+    box.current?.scrollIntoView();
+  }, []);
+  return (
+    <div ref={box} class="opened" tabIndex={-1}>
+      <Card title={`Log of ${service.name}`} tools={<a href={logHref('')}>Close</a>}>
+        <ApplicationLogs application={service} route={route} />
+        <Commands commands={{ 'The whole log, with earlier containers': command }} />
+      </Card>
+    </div>
   );
 }
 
@@ -74,10 +88,12 @@ const logHref = (service: string): string => hrefWith({ service, pod: '', contai
 function ServiceRow({
   service,
   use,
+  hasGpus,
   nowMs,
 }: {
   service: ShownApplication;
   use: WorkloadUse | undefined;
+  hasGpus: boolean;
   nowMs: number;
 }): VNode {
   const { namespace, kind, name, tone, status, ready, pods, lastEnd } = service;
@@ -89,17 +105,14 @@ function ServiceRow({
         <a href={href(['applications', namespace, kind, name])}>{name}</a>
       </td>
       <td>
-        <StatusWithCause
-          status={status}
-          tone={tone}
-          cause={tone === 'bad' || tone === 'warn' ? causeOf(service) : ended}
-        />
+        <StatusWithCause status={status} tone={tone} cause={isAiling(service) ? causeOf(service) : ended} />
       </td>
       <td>{ready}</td>
       <td>{pods.reduce((sum, { restarts }) => sum + restarts, 0)}</td>
       {amounts.map((amount, index) => (
         <td key={index}>{amount ? bytesText(amount) : '–'}</td>
       ))}
+      {hasGpus && <td>{typeof use?.gpuBytes === 'number' ? bytesText(use.gpuBytes) : '–'}</td>}
       <td>
         <a href={logHref(name)} aria-label={`Show the log of ${name}`}>
           Show

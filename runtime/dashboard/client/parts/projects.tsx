@@ -2,17 +2,18 @@
 
 import type { VNode } from 'preact';
 import { byName, plural } from '../data/format.ts';
+import { tonesByUrgency } from '../data/health.ts';
 import { shownProject } from '../data/projects.ts';
 import type { Address } from '../data/projects.ts';
 import { href } from '../data/route.ts';
 import type { View } from '../data/view.ts';
 import { Lines, Status, Table } from './layout.tsx';
-import { PodMarks, urgency } from './pods.tsx';
+import { PodMarks } from './pods.tsx';
 
 export function ProjectTable({ view, rowsMax = Infinity }: { view: View; rowsMax?: number }): VNode {
   const projects = (view.projects ?? [])
     .map((project) => shownProject(view, project))
-    .sort((a, b) => urgency.indexOf(a.tone) - urgency.indexOf(b.tone) || byName(a, b));
+    .sort((a, b) => tonesByUrgency.indexOf(a.tone) - tonesByUrgency.indexOf(b.tone) || byName(a, b));
   return (
     <>
       <Table columns={['Project', 'Status', 'Addresses', 'Services', 'Volumes', 'Pods']}>

@@ -14,9 +14,10 @@ export function useUsage(query: Record<string, string> = {}): UsageView | null {
   return usePoll(dashboardPath('usage', query), getJson<UsageView>).data;
 }
 
-const percentOf = ({ used, total }: Share): number => Math.min(100, Math.round((used / total) * 100));
+const percentOf = ({ used, total }: Pick<Share, 'used' | 'total'>): number =>
+  Math.min(100, Math.round((used / total) * 100));
 
-function Meter({ share }: { share: Share }): VNode {
+export function Meter({ share }: { share: Omit<Share, 'format'> }): VNode {
   return (
     <progress
       class={percentOf(share) >= 85 ? 'high' : ''}

@@ -22,8 +22,16 @@ export interface FetchOptions {
   state(): State;
 }
 
-/** The caller holds the blobs. On success they are all on disk, and the layers are those that the image's digest covers. */
-export type FetchBuilds = (image: StoredImage, builds: readonly Build[], signal: AbortSignal) => Promise<void>;
+/**
+ * The caller holds the blobs. On success the `wanted` ones, by default all, are on disk, and the layers are those that
+ * the image's digest covers.
+ */
+export type FetchBuilds = (
+  image: StoredImage,
+  builds: readonly Build[],
+  signal: AbortSignal,
+  wanted?: readonly ImageBlob[],
+) => Promise<void>;
 
 export function createFetcher({ node: self, blobs, ask, state }: FetchOptions): FetchBuilds {
   /** By blob id. A copy and a pod's pull often want the same blob at the same time. */
@@ -89,11 +97,11 @@ export function createFetcher({ node: self, blobs, ask, state }: FetchOptions): 
     throw new Error(`no node confirms that namespace ${namespace} has uploaded ${blob.digest}; push the image again`);
   }
 
-  return async (image, builds, signal) => {
+  return async (image, builds, signal, wanted = blobsOf(builds)) => {
     for (const blob of blobsOf(builds))
       if (image.unproven?.includes(blobId(blob))) await requireReceipt(image, blob, signal);
     const failed = new Set<string>();
-    for (const blob of blobsOf(builds)) await fetchBlob(image, blob, failed, signal);
+    for (const blob of wanted) await fetchBlob(image, blob, failed, signal);
     for (const { platform, config, layers } of builds) {
       const stated = readConfig(JSON.parse((await buffer(blobs.read(config))).toString()));
       if (!isDeepStrictEqual(stated, { platform, layerDigests: layers.map(({ digest }) => digest) })) {

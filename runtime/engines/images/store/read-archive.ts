@@ -42,7 +42,8 @@ interface Content {
   readonly size: number;
 }
 
-export async function readArchive(tar: TarFile): Promise<Archive> {
+/** `sizes` has uncompressed sizes by digest. The archive may lack those layers, which then can't be read. */
+export async function readArchive(tar: TarFile, sizes: ReadonlyMap<string, number> = new Map()): Promise<Archive> {
   const contents = new Map<string, Content>();
   let manifests = 0;
   const blobEntry = (digest: string): TarEntry | null =>
@@ -65,10 +66,14 @@ export async function readArchive(tar: TarFile): Promise<Archive> {
       const entry = blobEntry(digest) ?? layers[index];
       return entry ? [{ digest, entry }] : [];
     });
-    if (entries.length < layers.length) return [];
+    if (layerDigests.some((digest) => !sizes.has(digest) && !entries.some((each) => each.digest === digest))) return [];
     contents.set(config.digest, { entry: config.entry, compression: 'none', size: config.entry.size });
-    for (const { digest, entry } of entries) if (!contents.has(digest)) contents.set(digest, await measure(entry));
-    const blob = (digest: string): ImageBlob => ({ digest, size: contents.get(digest)?.size ?? 0 });
+    for (const { digest, entry } of entries)
+      if (!contents.has(digest)) contents.set(digest, await measure(entry, sizes.get(digest)));
+    const blob = (digest: string): ImageBlob => ({
+      digest,
+      size: contents.get(digest)?.size ?? sizes.get(digest) ?? 0,
+    });
     return [
       {
         platform,
@@ -201,9 +206,10 @@ async function readDocument(entry: TarEntry, name: string): Promise<Document> {
 }
 
 /** Media types are often wrong about compression, and no format records the uncompressed size. */
-async function measure(entry: TarEntry): Promise<Content> {
+async function measure(entry: TarEntry, knownSize?: number): Promise<Content> {
   const compression = compressionOf(await buffer(entry.read(4)));
   if (compression === 'none') return { entry, compression, size: entry.size };
+  if (knownSize !== undefined) return { entry, compression, size: knownSize };
   let size = 0;
   for await (const chunk of decompressed(entry.read(), compression)) {
     size += chunk.length;

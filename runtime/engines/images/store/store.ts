@@ -14,7 +14,7 @@ import { nodeClient } from './nodes.ts';
 import type { NodeIdentity } from './nodes.ts';
 import { createServer } from './serve.ts';
 import type { ServeOptions, TransferClient } from './serve.ts';
-import { writeArchive } from './write-archive.ts';
+import { blobsAbove, writeArchive } from './write-archive.ts';
 
 export interface StoreOptions extends BlobOptions, Pick<ServeOptions, 'node' | 'lender'> {
   readonly architecture: string;
@@ -29,8 +29,8 @@ export interface Store {
   serve(transfer: ImageTransfer, client: TransferClient): Promise<void>;
   sweep(keep: readonly string[]): Promise<string[]>;
   copy(image: StoredImage, signal: AbortSignal): Promise<void>;
-  /** A node without a copy has the blobs only until `load` is done. */
-  fetch<T>(image: StoredImage, build: Build, signal: AbortSignal, load: Load<T>): Promise<T>;
+  /** A node without a copy has the blobs only until `load` is done. The lowest `reused` layers are left out. */
+  fetch<T>(image: StoredImage, build: Build, signal: AbortSignal, load: Load<T>, reused?: number): Promise<T>;
   offers(wanted: Wanted): Promise<NodeOffer[]>;
   borrow<T>(wanted: Wanted, offer: NodeOffer, load: Load<T>): Promise<T>;
 }
@@ -43,10 +43,10 @@ export function openStore(options: StoreOptions): Store {
     serve: createServer(parts),
     sweep: (keep) => blobs.sweep(new Set(keep)),
     copy: (image, signal) => blobs.holding(blobsOf(image.builds), () => fetchBuilds(image, image.builds, signal)),
-    fetch: (image, build, signal, load) =>
+    fetch: (image, build, signal, load, reused = 0) =>
       blobs.holding(blobsOf([build]), async () => {
-        await fetchBuilds(image, [build], signal);
-        return load(build, (name) => writeArchive(name, build, (blob) => blobs.read(blob)));
+        await fetchBuilds(image, [build], signal, blobsAbove(build, reused));
+        return load(build, (name) => writeArchive(name, build, (blob) => blobs.read(blob), reused));
       }),
     offers: (wanted) => findOffers(parts, wanted),
     borrow: (wanted, offer, load) =>

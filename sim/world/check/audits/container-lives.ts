@@ -34,6 +34,8 @@ const stalls = ['pause', 'hung-engine'] as const;
 
 /** For this long after it starts, an unready container from `shoal deploy` is probed every second. */
 const deployedStartMs = 300_000;
+/** For this long, its port may be probed ten times a second. */
+const quickStartMs = 5_000;
 
 export function auditContainerLives(context: AuditContext): Audit {
   const { report, excuse, nowMs, drift, hasTrueClocks, history, plan } = context;
@@ -58,8 +60,11 @@ export function auditContainerLives(context: AuditContext): Audit {
     // Require a probe every second only if the container is certainly unready. A restarted peer has forgotten the
     // probe's results, and trusts the pod's status.
     const isSure = streak.verdict === 'failing' || !streak.hasPassed;
+    const triesPort = allContainers(pod).some((each) => each.name === life.fact.name && each.readinessProbe?.tcpSocket);
+    const mayBeNew = !hasTrueClocks || ageMs < quickStartMs / (1 - drift) + 1_000;
+    const shortest = isEager || (isDeployedAndUnready && mayBeYoung) ? 1 : own;
     return [
-      isEager || (isDeployedAndUnready && mayBeYoung) ? 1 : own,
+      isDeployedAndUnready && triesPort && mayBeNew ? 0.1 : shortest,
       isDeployedAndUnready && isYoung && isSure ? 1 : own,
     ];
   }

@@ -5,7 +5,7 @@ import type { Node, Pod, Taint } from '../../../../cluster/objects/types.ts';
 import { workloads } from '../../../../cluster/objects/kinds/workloads.ts';
 import type { DaemonSet } from '../../../../cluster/objects/kinds/workloads.ts';
 import { isActive, isOver, isReady } from '../facts/phases.ts';
-import { bears } from '../scheduling/feasible.ts';
+import { bears, lacksGpus } from '../scheduling/feasible.ts';
 import { firstFinding, mismatch } from './audit.ts';
 import type { Audit } from './audit.ts';
 import {
@@ -53,15 +53,8 @@ const builtInTolerations = new Set(
  * rejects, apply it only to new pods (when `effects` includes `NoSchedule`), or the audit would accept their deletion.
  * In that case also change `../controllers/sets.ts`, which expects no DaemonSet pod on such a node when a run ends.
  */
-function suits(
-  {
-    spec: {
-      template: { spec },
-    },
-  }: DaemonSet,
-  node: Node | null,
-  effects: readonly Taint['effect'][],
-): boolean {
+function suits({ spec: { template } }: DaemonSet, node: Node | null, effects: readonly Taint['effect'][]): boolean {
+  const { spec } = template;
   const repels = (taint: Taint): boolean =>
     effects.includes(taint.effect) &&
     !builtInTolerations.has(`${taint.key}:${taint.effect}`) &&
@@ -69,6 +62,7 @@ function suits(
   return (
     node !== null &&
     !isWitness(node) &&
+    !(effects.includes('NoSchedule') && lacksGpus(node, template)) &&
     !node.spec?.taints?.some(repels) &&
     selects({ matchLabels: spec.nodeSelector ?? {} }, node) &&
     selectsNode(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node)

@@ -9,6 +9,7 @@ import { auditContainerSpecs } from './container-specs.ts';
 import { auditCronJobs } from './cron-jobs.ts';
 import { auditDaemonSets } from './daemon-sets.ts';
 import { auditDevices } from './devices.ts';
+import { auditGpus } from './gpus.ts';
 import { auditEvictions } from './evictions.ts';
 import { auditFailover } from './failover.ts';
 import { auditFencedEnds } from './fenced-ends.ts';
@@ -55,6 +56,7 @@ export const auditFactories: readonly ((context: AuditContext) => Audit)[] = [
   auditScheduledBackups,
   auditImages,
   auditDevices,
+  auditGpus,
   auditContainerSpecs,
   auditContainerLives,
   auditEvictions,

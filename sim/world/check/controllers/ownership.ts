@@ -19,7 +19,10 @@ import type { VolumeRecord } from '../../../../cluster/objects/records/volumes/r
 import { storage } from '../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume } from '../../../../cluster/objects/kinds/storage.ts';
 import type { KubeEvent, KubeObject, Node, Pod, Secret } from '../../../../cluster/objects/types.ts';
+import { networkPolicies } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { isClosingPolicy } from '../../../../cluster/objects/network/closed-namespace.ts';
 import { resourceByKind } from '../../../../cluster/api/routing/builtin.ts';
+import { definitions } from '../../../../cluster/api/routing/registry.ts';
 import { objectKey, resourceName, splitKey } from '../../../../cluster/ids.ts';
 import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { get, list } from '../../../../cluster/state/query.ts';
@@ -63,8 +66,11 @@ export function createOwnershipOracle(
     if (aged.includes(resource)) return 'by age';
     if (resource === floatingIps || /^_shoal\/(acme|domains|zones)/.test(resource)) return 'the leader made it';
     if (before.metadata.annotations?.['shoal.dev/copy-of'] !== undefined) return 'the leader made it';
+    if (resource === networkPolicies && isClosingPolicy(before)) return 'the leader derives it from its namespace';
     const owners = before.metadata.ownerReferences ?? [];
     if (owners.length > 0 && !isKept(state, key, before)) return 'its owner decides, or is gone';
+    const definition = get(state, objectKey(definitions, '', resource.split('/').reverse().join('.')));
+    if (definition?.metadata.deletionTimestamp !== undefined) return 'its definition goes';
     const home = get(state, objectKey(resources.namespaces, '', namespace));
     if (namespace !== '' && (home === null || home.metadata.deletionTimestamp !== undefined)) {
       return 'its namespace goes';

@@ -3,7 +3,7 @@
 
 import { cpuMilli, memoryBytes } from '../../../../cluster/objects/quantity.ts';
 import { resources } from '../../../../cluster/objects/objects.ts';
-import type { Node, Pod, Taint, Toleration } from '../../../../cluster/objects/types.ts';
+import type { Node, Pod, PodTemplateSpec, Taint, Toleration } from '../../../../cluster/objects/types.ts';
 import { list, podsOnNode } from '../../../../cluster/state/query.ts';
 import type { State } from '../../../../cluster/state/state.ts';
 import { selectsNode, isWitness } from '../facts/objects.ts';
@@ -37,8 +37,15 @@ export function closedTo(node: Node, pod: Pod): string | null {
   if (taint !== undefined) return `has the taint ${taint.key}`;
   const missing = Object.entries(nodeSelector).find(([key, value]) => metadata.labels?.[key] !== value);
   if (missing !== undefined) return `has no label ${missing.join('=')}`;
+  if (lacksGpus(node, pod)) return 'has no GPU';
   const affinity = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return selectsNode(affinity, node) ? null : 'does not match the node affinity';
+}
+
+/** Only whether the node has any. Which ones are free, and whether their driver answers, may change at any time. */
+export function lacksGpus({ metadata }: Node, { metadata: own, spec }: PodTemplateSpec): boolean {
+  const shares = spec.containers.some((container) => container.resources?.limits?.['shoal.dev/shared-gpu'] !== undefined);
+  return (shares || own?.annotations?.['shoal.dev/gpu-needs'] !== undefined) && !metadata.annotations?.['shoal.dev/gpus'];
 }
 
 /** Kubernetes, "Taints and Tolerations". */

@@ -31,7 +31,8 @@ export function answerProbe(
   const { servesAfterMs, hangsAfterMs, hangsForMs } = container.behaviour;
   const ageMs = wallMs - container.startedAtMs;
   if (ageMs < servesAfterMs) return answer('failure', 'connection refused');
-  if (action.type === 'listens') return answer('success');
+  // A stand-in has no sockets. The machine asks the network whether it has clients.
+  if (action.type === 'listens') return answer(action.isInUse ? 'failure' : 'success');
   const hangs = ageMs >= hangsAfterMs && ageMs < hangsAfterMs + hangsForMs;
   return answer('success', '', hangs ? Infinity : 1 + waitMs);
 }

@@ -128,4 +128,40 @@ test('the standby is the next ready node on the pod network', () => {
   assert.equal(withStandby('127.53.1.1', nodes), ['127.53.1.1']);
 });
 
+test("a compose service has Swarm's names, also in a project that shares a network", () => {
+  const members = JSON.stringify([{ network: 'proxy', service: 'my-api', isExternal: true }]);
+  for (const [name, annotations] of [
+    ['my-shop', { 'shoal.dev/networks': members }],
+    ['edge', { 'shoal.dev/networks': members }],
+  ])
+    create(world, JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations } }));
+  const labels = { 'app.kubernetes.io/managed-by': 'shoal-deploy' };
+  const metadata = { namespace: 'my-shop', name: 'my-api', labels, annotations: { 'shoal.dev/dns-alias': 'my_api' } };
+  const spec = { clusterIP: '10.96.0.30', ports: [{ port: 80 }] };
+  create(world, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata, spec }));
+  const endpoints = [
+    { addresses: ['10.244.0.7'], nodeName: 'a' },
+    { addresses: ['10.244.1.7'], nodeName: 'b' },
+  ];
+  const ofSlice = { namespace: 'my-shop', name: 'my-api-1', labels: { 'kubernetes.io/service-name': 'my-api' } };
+  create(
+    world,
+    JSON.stringify({
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      addressType: 'IPv4',
+      metadata: ofSlice,
+      endpoints,
+    }),
+  );
+  const askIn = (namespace, name, dead) => ask('A', `${name}.${namespace}.svc.cluster.local`, dead);
+  assert.is(askIn('my-shop', 'tasks.my_api'), '10.244.0.7 10.244.1.7');
+  assert.is(askIn('my-shop', 'tasks.my_api', ['a']), '10.244.1.7');
+  assert.is(askIn('my-shop', 'my_shop_my_api'), '10.96.0.30');
+  assert.is(askIn('edge', 'tasks.my-shop_my_api'), '10.244.0.7 10.244.1.7');
+  assert.is(askIn('default', 'my-shop_my_api'), 'NXDOMAIN');
+  assert.is(askIn('default', 'tasks.web'), 'NXDOMAIN');
+  assert.is(askIn('my-shop', 'other.my_api'), 'NXDOMAIN');
+});
+
 test.run();

@@ -57,6 +57,27 @@ function application(name) {
   ];
 }
 
+/**
+ * Anti-affinities that no single label tells apart from those of other workloads: the same labels in each namespace, a
+ * label that all have beside one of their own, a label without a value, and a search through all namespaces.
+ */
+function repelling(number) {
+  const own = `role-${number}`;
+  const kinds = [
+    ['web', `team-${number}`, { labelSelector: { matchLabels: labelsOf('web') } }],
+    [own, 'default', { labelSelector: { matchLabels: { tier: 'back', role: own } } }],
+    [own, 'default', { labelSelector: { matchExpressions: [{ key: own, operator: 'Exists' }] } }],
+    [own, 'default', { labelSelector: { matchLabels: { role: own } }, namespaceSelector: {} }],
+  ];
+  const [name, namespace, term] = kinds[number % kinds.length];
+  const apart = [{ topologyKey: 'kubernetes.io/hostname', ...term }];
+  const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } };
+  const deployment = workload('Deployment', name, { replicas: 1 }, { affinity });
+  Object.assign(deployment.spec.template.metadata.labels, { tier: 'back', role: own, [own]: '' });
+  const home = namespace === 'default' ? [] : [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }];
+  return [...home, { ...deployment, metadata: { name, namespace } }];
+}
+
 function job(name) {
   return {
     apiVersion: 'batch/v1',
@@ -212,6 +233,7 @@ export function createBusyCluster(size) {
   const data = { virtualIP: '10.2.0.1', loadBalancerRange: '10.2.0.10-10.2.0.20' };
   accept(patch(world, 'configmaps', 'shoal-network', JSON.stringify({ data }), 'kube-system'));
   for (let number = 0; number < size; number++) add([...application(`app-${number}`), ingress(`app-${number}`)]);
+  for (let number = 0; number < size; number++) add(repelling(number));
   world.run(2_000);
   // Indexes are built on their first use, which is no cost of an event.
   for (const unschedulable of [true, null]) change('nodes', 'node-5', { spec: { unschedulable } });
@@ -239,6 +261,11 @@ export function createBusyCluster(size) {
     ['a pod behind a load balancer fails its probe', () => report(balanced, false)],
     ['a Service changes', () => change('services', 'app-6', { metadata: { labels: { tier: 'front' } } })],
     ['a Deployment grows', () => change('deployments', 'app-3', { spec: { replicas: 3 } })],
+    ...[0, 1, 2, 3].map((number) => {
+      const { name, namespace } = repelling(number).at(-1).metadata;
+      const grow = () => accept(patch(world, 'deployments', name, '{"spec": {"replicas": 2}}', namespace));
+      return [`a Deployment with anti-affinity ${number} grows`, grow];
+    }),
     ['an application is created', () => add(application('fresh'))],
     ['a Job is created', () => add([job('once')])],
     ['a pod is deleted', () => accept(remove(world, 'pods', doomed))],

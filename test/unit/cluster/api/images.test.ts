@@ -104,6 +104,27 @@ test("a confined namespace must upload another namespace's layer, but not a shar
   assert.equal([unprovenIn('shop'), unprovenIn('ada')], [undefined, [`${'2'.repeat(64)}-1`]]);
 });
 
+test("a layer is held once a node has a copy, and a confined namespace isn't told of another's", () => {
+  const { state, context, add, ask } = world();
+  const layers = [{ digest: one, size: 7 }];
+  const builds = [{ ...buildsOf(two)[0], layers }];
+  const pathIn = (namespace) => repositoryPath('docker.io/library/app', namespace);
+  function heldFor(namespace) {
+    const body = Buffer.from(JSON.stringify({ digests: [one, `sha256:${'3'.repeat(64)}`] }));
+    const headers = { 'content-type': 'application/json' };
+    const request = { method: 'POST', path: pathIn(namespace), query: 'held', user: admin, headers, body };
+    return JSON.parse(handle(request, state, context).response.body).layers;
+  }
+  for (const name of ['ada', 'bob'])
+    add(resources.namespaces, { metadata: { name, labels: { [confinedLabel]: name } } });
+  ask('POST', pathIn('ada'), '', { body: { builds, uploadedTo: [] } });
+  assert.equal(heldFor(), []);
+  const [{ unproven: _, ...image }] = imagesIn(state);
+  place(state, imageKey(image.digest), { ...image, copies: ['a'] });
+  assert.equal([heldFor(), heldFor('ada'), heldFor('bob')], [layers, layers, []]);
+  assert.is(ask('POST', app, 'held', { body: { digests: ['x'] } }), 400);
+});
+
 test('bad requests are refused', () => {
   const { ask } = world();
   assert.equal(

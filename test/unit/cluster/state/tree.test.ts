@@ -36,6 +36,9 @@ test('it holds what a map would, in order, whatever comes and goes', () => {
         }
         const [old, then] = held;
         assert.equal(old.keys().map((name) => [name, old.get(name)]), then, 'an older version is as it was');
+        const names = [...new Set([...old.keys(), ...model.keys()])].sort();
+        const changes = names.map((name) => [name, old.get(name), model.get(name)]).filter(([, was, now]) => was !== now);
+        assert.equal(tree.changesFrom(old), changes);
         held = [tree, all];
       }
     }

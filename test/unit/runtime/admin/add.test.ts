@@ -21,12 +21,18 @@ const failure = (promise) =>
   );
 const saved = ({ kubeconfig }) => parse(readFileSync(kubeconfig, 'utf8'));
 const steps = (...names) => names.flatMap((name) => [`${name} release`, `${name} service`]);
+/** The machines get their releases in any order, and only then join in turn. */
+function assertTogether(log, ...names) {
+  const inOrder = [...log.slice(0, names.length).toSorted(), ...log.slice(names.length)];
+  assert.equal(inOrder, [...names.map((name) => `${name} release`), ...names.map((name) => `${name} service`)]);
+}
 
 test('one command a machine makes one cluster, and no token is on a command line or left behind', () =>
   withMachines(async (world) => {
     for (const name of ['a', 'b']) assert.is((await world.add([name])).unreachable, null);
     await world.add(['c', 'd'], { worker: true });
-    assert.equal(world.log, steps('a', 'b', 'c', 'd'));
+    assert.equal(world.log.slice(0, 4), steps('a', 'b'));
+    assertTogether(world.log.slice(4), 'c', 'd');
     assert.equal(
       Object.values(world.machines).map(({ role }) => role),
       ['member', 'member', 'worker', 'worker'],
@@ -111,7 +117,10 @@ test('a run that is cut off at any step is completed by repeating it, and a furt
       await world.add(['a', 'b', 'c']);
       world.agrees = false;
       await world.add(['a', 'b', 'c']);
-      assert.equal(world.log, all);
+      for (const name of ['a', 'b', 'c']) {
+        const own = (entries) => entries.filter((each) => each.startsWith(name));
+        assert.equal(own(world.log), own(all));
+      }
       assert.is(
         world.scripts.filter((script) => script.includes('install --brief') && !script.includes('--token-file')).length,
         step === 'a service' ? 2 : 1,
@@ -119,6 +128,21 @@ test('a run that is cut off at any step is completed by repeating it, and a furt
     });
   }
 });
+
+test('new machines get their software side by side, and a failure names those that have not joined', () =>
+  withMachines(async (world) => {
+    const arrived = new Set();
+    const all = Promise.withResolvers();
+    // One installation after another would never get past the first.
+    world.beforeStep = async (name, step) => {
+      if (step !== 'release') return;
+      if (arrived.add(name).size === 3) all.resolve();
+      await all.promise;
+    };
+    world.failAt = 'b release';
+    assert.is(await failure(world.add(['a', 'b', 'c'])), 'b: the connection was lost\nNot finished: c.');
+    assert.equal(world.log.toSorted(), ['a release', 'a service', 'c release']);
+  }));
 
 test('nothing changes before every machine is checked and the user has agreed', () =>
   withMachines(async (world) => {
@@ -304,7 +328,8 @@ test('a witness gets no engine and no QEMU, also when it is upgraded, until it i
     const pi = world.machine('pi');
     pi.has = pi.has.filter((name) => name !== 'dockerd' && !extras.includes(name));
     await world.add(['a', 'b', 'pi'], { witness: 'pi', runtime: 'docker', peerArguments: ['--runtime=docker'] });
-    assert.equal([world.log, pi.witness], [steps('a', 'b', 'pi'), true]);
+    assertTogether(world.log, 'a', 'b', 'pi');
+    assert.is(pi.witness, true);
     assert.not.match(
       world.scripts.findLast((script) => script.includes('install --brief')),
       '--runtime',

@@ -89,6 +89,7 @@ async function run(world, machine, script, { input = [] } = {}) {
   }
   if (!script.includes('flock')) return command(world, script);
   const step = script.includes('install --brief') ? 'service' : script.includes('cat >') ? 'release' : 'packages';
+  await world.beforeStep?.(machine.name, step);
   if (world.failAt === `${machine.name} ${step}`) throw new Error('the connection was lost');
   world.log.push(`${machine.name} ${step}`);
   if (step === 'packages')
@@ -137,7 +138,7 @@ function command(world, words) {
   });
 }
 
-function survey(world, { name, machine, has, version, role, ca, firewall, isOpen, time, witness }) {
+function survey(world, { name, machine, has, version, role, ca, firewall, isOpen, time, witness, facts = [] }) {
   const server = `https://127.0.0.1:${world.api.address()?.port ?? 1}`;
   const kubeconfig = {
     'current-context': name,
@@ -163,6 +164,7 @@ function survey(world, { name, machine, has, version, role, ca, firewall, isOpen
     `identity=${name}`,
     'dir=/var/lib/shoal',
     ...has.map((each) => `has=${each}`),
+    ...facts,
     ...(firewall ? [`firewall=${firewall}`] : []),
     ...(time ? [`time=${time}`] : []),
     ...(isOpen ? ['opened=yes'] : []),

@@ -2,6 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { boundaryOf } from '../../../../cluster/objects/kinds/network-policy.ts';
+import { keptTransport } from '../../../../cluster/objects/network/kept-connections.ts';
+import { createAll, createWorld } from '../../actors/leader/leader-world.ts';
 import { namespaceObjects } from '../../../../runtime/admin/backup/namespace-objects.ts';
 import { barePod, createCluster, podSpec, workload } from '../../actors/leader/controllers/workload-world.ts';
 import { awaitWorkloads } from '../../../../runtime/admin/backup/restored-workloads.ts';
@@ -53,6 +56,30 @@ test('a copy runs nothing, and takes no domain or outside address', () => {
   const { spec } = cluster.all('services').find(({ metadata }) => metadata.namespace === 'copy');
   assert.is(spec.type, 'ClusterIP');
   assert.is(spec.externalIPs, undefined);
+});
+
+test("a copy's pods connect only to each other, and the original's aren't held back", () => {
+  const cluster = createCluster(1);
+  cluster.create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'copy' } });
+  restoreInto(cluster, 'copy');
+  const [policy] = cluster.all('networkpolicies');
+  assert.equal([policy?.metadata.namespace, policy?.metadata.name], ['copy', 'shoal-copy']);
+  assert.ok(boundaryOf(policy), "the project's own policies can't widen it");
+  assert.equal([policy.spec.policyTypes, policy.spec.egress], [['Egress'], [{ to: [{ podSelector: {} }] }]]);
+  const policiesIn = (...args) => namespaceObjects(...args).objects.filter(({ saved }) => saved.kind === policy.kind);
+  assert.is(policiesIn(cluster.world.state, 'copy', 'second').length, 1, 'a copy of a copy');
+  assert.equal(policiesIn(saved.world.state, 'default', 'default'), []);
+});
+
+test("a Service comes back with its own transport, but not with Shoal's, which the other cluster may lack", () => {
+  const world = createWorld();
+  const services = Object.entries({ kept: keptTransport.reference, own: 'own@file' }).map(([name, transport]) =>
+    object('v1', 'Service', { metadata: { name, annotations: { [keptTransport.annotation]: transport } }, spec: {} }),
+  );
+  createAll(world, [object('v1', 'Namespace', { metadata: { name: 'default' } }), ...services]);
+  const { objects } = namespaceObjects(world.state, 'default', 'default');
+  const transports = objects.map(({ object: { metadata } }) => metadata.annotations?.[keptTransport.annotation]);
+  assert.equal(transports, [undefined, 'own@file']);
 });
 
 test('a ServiceAccount comes before its token Secret, which would be deleted without it', () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { prepareToRejoin } from '../../../../runtime/admin/machine/emptied.ts';
-import { createNetworkIdentity } from '../../../../runtime/replication/libp2p.ts';
+import { createNetworkIdentity } from '../../../../runtime/replication/libp2p/identity.ts';
 import { isAbandoned } from '../../../../runtime/network/podnetwork/cleanup.ts';
 import { tableName } from '../../../../runtime/network/podnetwork/names.ts';
 import { createTraffic } from '../../../../runtime/network/traffic.ts';

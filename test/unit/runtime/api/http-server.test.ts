@@ -1,7 +1,7 @@
 // The HTTPS API's server with real connections: who a client is, what a request becomes, how it ends.
 
 import 'reflect-metadata'; // x509 asks for it
-import { connect as connectHttp2 } from 'node:http2';
+import { connect as connectHttp2, constants } from 'node:http2';
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { Agent, request as requestHttps } from 'node:https';
 import type { IncomingMessage } from 'node:http';
@@ -101,6 +101,20 @@ function closed(world: World): number {
 }
 
 // ── who ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+test('a response that is broken off does not pass for a whole one over HTTP/2', async (world) => {
+  world.onRequest = ({ id }) => {
+    world.clients.open(id, 200, text);
+    world.clients.chunk(id, 'half');
+  };
+  const client = session(world);
+  const stream = client.request({ ':path': '/' }).on('error', () => undefined);
+  await once(stream, 'data');
+  for (const { id } of requests(world)) world.clients.breakOff(id);
+  await new Promise((done) => stream.on('close', done));
+  client.destroy();
+  assert.is(stream.rstCode, constants.NGHTTP2_INTERNAL_ERROR);
+});
 
 test('a dismissed client gets its answer, and then has to connect anew', async (world) => {
   world.onRequest = ({ id }) => {

@@ -1,7 +1,7 @@
 // Runs the deploying step of examples/deploy/workflow.yaml against a stand-in for `shoal` that records its calls.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -37,6 +37,14 @@ test('the schedule deploys only if an image is outdated', () => {
   assert.equal(play('schedule', { OUTDATED: '1' }), [1, '']);
   assert.equal(play('schedule', { OUTDATED: '3' }), [0, 'warning']);
   assert.equal(play('schedule', { OUTDATED: '4' }), [0, 'grant: deploy --pull --rollback-on-failure']);
+});
+
+test('every workflow allows npm to install the package from its URL', () => {
+  const installs = [...globSync('examples/*/*workflow.yaml'), 'docs/simulating/crashes-in-ci.md'].flatMap(
+    (path) => readFileSync(path, 'utf8').match(/npm install .*"\$\{?SHOAL_PACKAGE/g) ?? [],
+  );
+  assert.is(installs.length, 5);
+  for (const install of installs) assert.match(install, '--allow-remote=root');
 });
 
 test.run();

@@ -120,6 +120,7 @@ test('`shoal ingress release` succeeds after a conflict only if the domain is fr
         list: async ({ kind }) => ({ items: kind === 'Namespace' ? [namespace('a.test,b.test')] : [] }),
         update: () => Promise.reject(conflict),
         get: async () => namespace(domains),
+        request: async () => ({ items: [] }),
       },
       'a.test',
     ).catch((error) => error);

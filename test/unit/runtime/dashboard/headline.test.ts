@@ -18,7 +18,7 @@ function viewOf({ lost, crashing }) {
     ],
   });
   const cluster = { problems: problems.map(({ message }) => message), problemIds: problems };
-  return { nodes, applications: [], cluster };
+  return { nodes, applications: [], problems: [], cluster };
 }
 
 test('a few unreachable nodes are named', () => {

@@ -5,8 +5,15 @@ import * as assert from 'uvu/assert';
 import { summaryOf } from '../../../../runtime/dashboard/client/data/project-summary.ts';
 import { shownProject } from '../../../../runtime/dashboard/client/data/projects.ts';
 
+const bare = { namespace: 'shop', services: [], addresses: [], claims: [], problems: [] };
+
 function shown(domain) {
-  const view = { applications: [{ namespace: 'shop', service: 'web', tone: 'good' }], workloads: {}, claims: [] };
+  const view = {
+    applications: [{ namespace: 'shop', service: 'web', tone: 'good' }],
+    workloads: {},
+    claims: [],
+    problems: [],
+  };
   return shownProject(view, { namespace: 'shop', domains: [{ host: 'shop.test', message: '', ...domain }] });
 }
 
@@ -31,7 +38,7 @@ test('a failing domain shows its own error message instead of the general outage
 test("a project's backup is called complete only if it is on time and has the project's data", () => {
   const hourMs = 3_600_000;
   const claims = ['data', 'cache'].map((name) => ({ name, status: 'Healthy' }));
-  const project = { namespace: 'shop', services: [], addresses: [], claims };
+  const project = { ...bare, claims };
   const last = { outcome: 'complete', startedAtMs: 0 };
   const backups = [{ owner: null, last, completeAtMs: 0, nextAtMs: 6 * hourMs }];
   for (const [hours, unsaved, expected] of [
@@ -48,11 +55,15 @@ test("a project's backup is called complete only if it is on time and has the pr
   }
 });
 
-test('a project that only runs scheduled commands is not called stopped', () => {
-  const project = { status: 'Stopped', tone: 'idle', services: [], addresses: [], claims: [] };
-  const healthWith = (isSuspended) =>
-    summaryOf(project, { deployments: null, schedules: [{ isSuspended, last: null }] }, { nowMs: 0 }).Health.status;
-  assert.equal([healthWith(false), healthWith(true)], ['Runs on a schedule', 'Stopped']);
+test('the release tile gives the time of a rollback, and not the first deployment', () => {
+  const minuteMs = 60_000;
+  const first = { number: 1, status: 'current', atMs: 0, currentAtMs: minuteMs, user: 'ada' };
+  const second = { number: 2, status: 'replaced', atMs: 20 * minuteMs };
+  const tileOf = (...releases) =>
+    summaryOf(bare, { deployments: [], releases }, { nowMs: 40 * minuteMs }).Release.detail;
+  assert.is(tileOf(first), '39 min ago, by ada');
+  assert.is(tileOf({ ...second, status: 'rolled back' }, first), '39 min ago, by ada');
+  assert.is(tileOf(second, { ...first, currentAtMs: 30 * minuteMs }), 'rolled back to it 10 min ago');
 });
 
 test.run();

@@ -19,4 +19,11 @@ test('nodes without a boot ID count apart', () => {
   assert.equal(cpuOf([undefined, undefined], [900, 100]), [1000, 4000]);
 });
 
+test("a node that offers a part of its computer's memory shows the computer's use against all of it", () => {
+  const nodes = [{ name: 'a', capacity: { cpuMilli: 0, memoryBytes: 4_000 } }];
+  const totalWith = (memoryCapacityBytes) =>
+    sharesOf(nodes, { nodes: [{ name: 'a', memoryBytes: 1_800, memoryCapacityBytes }] })[0].total;
+  assert.equal([totalWith(12_000), totalWith(null)], [12_000, 4_000]);
+});
+
 test.run();

@@ -1,6 +1,6 @@
 // Repairs after a power cut, on an engine that can't verify its images. All images here share their first layer.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -87,5 +87,57 @@ test('with the registry down, an image is never removed, and is left for pods to
     });
   }
 });
+
+/** A load of the layers `lower` and `upper` has begun on a base that the engine had, and then the power has failed. */
+async function afterPartialLoad(use) {
+  const dir = mkdtempSync(join(tmpdir(), 'shoal-suspects-'));
+  const [base, lower, upper, other] = [...'1234'].map(idOf);
+  const present = new Set(['a:1']);
+  const removed = [];
+  const store = {
+    list: async () => [...present].map((tag) => ({ id: idOf(tag), tags: [tag] })),
+    find: async (name) => ([...present].some((tag) => [tag, idOf(tag)].includes(name)) ? { id: name } : null),
+    inUse: async () => [],
+    remove: async ({ id }) => removed.push(tagOf(id)) && present.delete(tagOf(id)),
+  };
+  const pulled = {
+    all: () => [{ id: idOf('a:1'), layers: [base] }],
+    get: (id) => ({ tags: [tagOf(id)], names: [tagOf(id)] }),
+    async saved() {},
+    noteLayers() {},
+  };
+  const disk = { verify: async () => 'unknown', firstLayerOf: async () => base, async flush() {}, async release() {} };
+  writeFileSync(join(dir, 'image-journal.json'), '{}');
+  const before = new DurableImages({ store, pulled, disk }, dir, 'first');
+  const journal = await new Promise((begun) => {
+    const hang = () => new Promise(() => begun(readFileSync(join(dir, 'image-journal.json'), 'utf8')));
+    void before.bring('b:1', 'b:1', hang, { digests: [base, lower, upper], reused: 1 });
+  });
+  await before.close();
+  const images = new DurableImages({ store, pulled, disk }, dir, 'second');
+  const load = (tag, digests) =>
+    images.bring(`shoal.dev/${tag}`, tag, async () => present.add(tag) && idOf(tag), { digests, reused: 0 });
+  try {
+    await use({ images, journal, load, removed, layers: { base, lower, upper, other } });
+    await images.flush();
+  } finally {
+    await images.close();
+    rmSync(dir, { recursive: true });
+  }
+}
+
+test("a load's new layers are in the journal before the engine gets them", () =>
+  afterPartialLoad(({ journal, layers: { lower, upper } }) => {
+    assert.equal(JSON.parse(journal).arrivals[0].layers, [lower, upper]);
+  }));
+
+test('after an interrupted load, only an image with one of its layers is loaded whole and replaced', () =>
+  afterPartialLoad(async ({ images, load, removed, layers: { base, lower, other } }) => {
+    const reusable = (...digests) => images.reusableLayers(idOf('c:1'), digests);
+    assert.equal([await reusable(base, other), await reusable(base, lower)], [1, 0]);
+    await load('c:1', [base, other]);
+    await load('d:1', [base, lower]);
+    assert.equal(removed, ['d:1']);
+  }));
 
 test.run();

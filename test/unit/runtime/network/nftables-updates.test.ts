@@ -49,6 +49,19 @@ test('a cluster IP for all ports changes only the address', () => {
   );
 });
 
+test('a range of ports is one rule, and its connections keep their ports', () => {
+  const externalAddresses = ['10.0.0.1', '10.0.0.100'].map((ip) => ({ ip, sourceRanges: null }));
+  const range = { ...route(4, 10_000), protocol: 'UDP', port: 10_000, lastPort: 13_000, externalAddresses };
+  const commands = commandsFor([...three, range]);
+  assert.equal(
+    commands.filter((each) => /^add rule t (svc|port-ranges) /.test(each)),
+    [
+      'add rule t svc numgen random mod 1 0 meta l4proto udp dnat ip to 10.244.0.2',
+      'add rule t port-ranges ip daddr { 10.96.0.4, 10.0.0.1, 10.0.0.100 } udp dport 10000-13000 goto svc',
+    ],
+  );
+});
+
 test('Services come and go element by element', () => {
   assert.equal(commandsFor([...three.slice(1), route(4, 1)]), [
     'add chain t svc {  }',

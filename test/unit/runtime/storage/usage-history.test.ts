@@ -177,7 +177,7 @@ test('visitors that a new Traefik turns away count, and so do those while it is 
   assert.equal(seen, [0, 0, 0, 0, 1, 1, 0, 0, 1]);
 });
 
-test("a reading has each service's CPU time, its largest replica, and why its containers ended", () => {
+test("a reading has each service's CPU time, its largest replica without page cache, and why its containers ended", () => {
   const state = emptyContents('10.96.0.0/12');
   const put = (resource, object) => place(state, keyOf(resource, object), object);
   put(resources.namespaces, { metadata: { name: 'shop', uid: 'shop-uid' } });
@@ -191,7 +191,8 @@ test("a reading has each service's CPU time, its largest replica, and why its co
   let nowMs = 0;
   let running = [];
   let tick;
-  const containers = () => running.map(([id, cpuMs, memoryBytes]) => ({ id, cpuUs: cpuMs * 1000, memoryBytes }));
+  const containers = () =>
+    running.map(([id, cpuMs, heldBytes]) => ({ id, cpuUs: cpuMs * 1000, heldBytes, memoryBytes: heldBytes + 200 }));
   const services = {
     self: { name: 'a' },
     state: () => state,

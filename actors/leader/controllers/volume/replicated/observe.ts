@@ -11,6 +11,7 @@ import { reportOf } from '../../../../../cluster/objects/network/path-report.ts'
 import type { NodeSelector } from '../../../../../cluster/objects/placement-types.ts';
 import { isEnded, isTerminating } from '../../../../../cluster/objects/kinds/pod-state.ts';
 import { composeServiceOf } from '../../../../../cluster/objects/records/projects/project-runs.ts';
+import { hasStrayDatabase } from '../../../../../cluster/objects/records/projects/stray-databases.ts';
 import { growsByItself, isHandingOver } from '../../../../../cluster/objects/kinds/replicated-class.ts';
 import {
   copyOn,
@@ -140,13 +141,16 @@ export function canMovePodsTo(state: State, pods: readonly Pod[], name: string):
   );
 }
 
-/** A claim that was expanded with kubectl waits for its owner to restart the pods, as in Kubernetes. */
+/**
+ * A claim that was expanded with kubectl waits for its owner to restart the pods, as in Kubernetes. So does one whose
+ * pod would lose a database outside its volumes.
+ */
 export function mayRestartPods(state: State, claim: PersistentVolumeClaim | null): boolean {
   const isReplaced = (pod: Pod): boolean =>
     ['ReplicaSet', 'StatefulSet', 'DaemonSet'].includes(controllerOf(pod)?.kind ?? '');
   const isAutomatic = claim !== null && growsByItself(claim);
   return scheduledPodsOf(state, claim).every(
-    (pod) => isReplaced(pod) && (isAutomatic || composeServiceOf(pod) !== undefined),
+    (pod) => isReplaced(pod) && !hasStrayDatabase(pod) && (isAutomatic || composeServiceOf(pod) !== undefined),
   );
 }
 

@@ -7,7 +7,7 @@ import { pointLimits } from '../../../../../cluster/limits/restore-points.ts';
 import { volumeTaskLimits } from '../../../../../cluster/limits/volume-tasks.ts';
 import type { Op } from '../../../../../cluster/objects/commands.ts';
 import { isReplicatedVolume } from '../../../../../cluster/objects/kinds/replicated-class.ts';
-import { claimKey, localVolumeOf } from '../../../../../cluster/objects/kinds/storage.ts';
+import { claimKey, localVolumeOf, storage } from '../../../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../../../cluster/objects/kinds/storage.ts';
 import { createOp, keyOf, newborn, updateOp } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
@@ -33,7 +33,7 @@ import { lockHolderOf } from '../../../../../cluster/state/backups/point-copies.
 import { fateOf } from '../../../../../cluster/state/backups/backup-claims.ts';
 import { instantOf, tasksBefore } from '../../../../../cluster/state/backups/snapshot-order.ts';
 import { namespaceUidOf } from '../../../../../cluster/state/projects/project-runs.ts';
-import { get } from '../../../../../cluster/state/query.ts';
+import { get, list } from '../../../../../cluster/state/query.ts';
 import { endPoint, pointRecordOf, pointRepository } from '../../../../../cluster/state/backups/restore-points.ts';
 import { identityOf } from '../../../../../cluster/state/backups/restore.ts';
 import type { State } from '../../../../../cluster/state/state.ts';
@@ -254,6 +254,11 @@ function isLocal(state: State, namespace: string, claim: string): boolean {
   const volume = volumeOf(state, namespace, claim);
   return volume !== null && localVolumeOf(volume) !== null;
 }
+
+export const unsavedClaimsIn = (state: State, namespace: string): RestorePoint['lacking'] =>
+  list(state, storage.claims, namespace)
+    .map(({ metadata: { name } }) => ({ claim: name, reason: whyUnsaved(state, namespace, name) }))
+    .filter(({ reason }) => reason !== '');
 
 /** Why a restore point can't include the claim, or '' if it can. */
 function whyUnsaved(state: State, namespace: string, name: string): string {

@@ -21,7 +21,7 @@ import { may, usersWho, whoMayList } from '../callers.ts';
 import { json } from '../decisions.ts';
 import { earlyCopiesIn } from './early-copies.ts';
 import { allowSwitch, openClaims } from '../volumes/group-restores.ts';
-import { abandonPoint, pointObstacle, preparePoint, takePoint } from './point-requests.ts';
+import { abandonPoint, pointObstacle, preparePoint, takePoint, unsavedClaimsIn } from './point-requests.ts';
 import { cancelRestore, latestRestore, restorePoint } from './point-restores.ts';
 import { deciding } from '../route.ts';
 import type { Route, RouteCall } from '../route.ts';
@@ -136,6 +136,7 @@ function listPoints(state: State, namespace: string): PointList {
   return {
     points: pointSummaries(state, namespace),
     obstacle: pointObstacle(state, namespace),
+    wouldLack: unsavedClaimsIn(state, namespace),
     ...(pointRepository(state) === null && { staysOnNodes: true }),
     ...(isDisposable(state, namespace) && { isDisposable: true }),
     restore: latestRestore(state, namespace),

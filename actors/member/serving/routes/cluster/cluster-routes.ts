@@ -5,6 +5,7 @@ import { levelPath } from '../../../../../cluster/release.ts';
 import { levelOf } from '../../../../../cluster/state/level.ts';
 import { uuid } from '../../../../core/core.ts';
 import { serveTestCall } from '../../../notifier/test-call.ts';
+import { abridged } from '../../../status/abridged.ts';
 import { administrators, whoMayList } from '../callers.ts';
 import { json } from '../decisions.ts';
 import { statusFor } from './observers.ts';
@@ -17,9 +18,14 @@ export const clusterRoutes: readonly Route[] = [
     method: 'GET',
     path: '/shoal/v1/status',
     callers: whoMayList('nodes', 'pods'),
-    summary: 'Returns what `shoal status -o json` prints, without the projects whose pods the caller may not list.',
+    summary:
+      'Returns what `shoal status -o json` prints, without the projects whose pods the caller may not list. With `?problems=all`, no list of problems is shortened.',
     readsStatus: true,
-    handle: ({ core, hooks, request, respond }) => respond(json(statusFor(core.state, request.user, hooks.status()))),
+    handle: ({ core, hooks, request, respond }) => {
+      const status = statusFor(core.state, request.user, hooks.status());
+      const wantsAll = new URLSearchParams(request.query).get('problems') === 'all';
+      respond(json(wantsAll ? status : abridged(status)));
+    },
   },
   {
     method: 'GET',

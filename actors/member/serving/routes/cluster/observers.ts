@@ -27,6 +27,8 @@ const aboutNodes: ReadonlySet<string> = new Set<Problem['reason']>([
   'ClockMismatch',
   'ClockSkew',
   'DuplicateMember',
+  'GpuNotSetUp',
+  'GpuUnavailable',
   'IoCostFailed',
   'MemberTooSmall',
   'NodeDeleted',
@@ -107,7 +109,7 @@ function viewerOf(permits: (namespace: string) => boolean): Sees {
 }
 
 /** Empty if it belongs to no namespace. */
-function homeOf({
+export function homeOf({
   namespace,
   subject,
 }: Pick<Problem, 'subject'> & { readonly namespace?: string | undefined }): string {

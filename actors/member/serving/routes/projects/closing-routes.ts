@@ -11,6 +11,7 @@ import {
 } from '../../../../../cluster/objects/network/shared-networks.ts';
 import { resources, updateOp } from '../../../../../cluster/objects/objects.ts';
 import { failure } from '../../../../../cluster/protocol/status.ts';
+import { routesShutOutBy } from '../../../../../cluster/state/ingress/cross-routes.ts';
 import { supports } from '../../../../../cluster/state/level.ts';
 import { isDueToClose } from '../../../../../cluster/state/network/closed-namespaces.ts';
 import { canAnyIsolate } from '../../../../../cluster/state/network/isolation.ts';
@@ -55,7 +56,16 @@ export function isolationOf(state: State, namespace: string): Isolation | undefi
     hasNeighbours: hasNeighbours(state, namespace),
     isEnforced: canAnyIsolate(state),
     members: membersOf(namespaceNamed(state, namespace)),
+    routeGrants: routeGrantsOf(state, namespace),
   };
+}
+
+function routeGrantsOf(state: State, name: string): string[] {
+  const namespace = namespaceNamed(state, name);
+  if (namespace === null || !isDueToClose(state, name)) return [];
+  const labels = { ...namespace.metadata.labels, [closedLabel]: closedToIncoming };
+  const routes = routesShutOutBy(state, { ...namespace, metadata: { ...namespace.metadata, labels } });
+  return [...new Set(routes.map(({ grant }) => grant.metadata.name))];
 }
 
 /** It names only those namespaces whose Secrets the caller could search without help. */

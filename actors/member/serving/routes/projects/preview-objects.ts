@@ -7,7 +7,12 @@ import { boundaryLabel, networkPolicies } from '../../../../../cluster/objects/k
 import { boundaryPeers } from '../../../../../cluster/objects/network/boundary-peers.ts';
 import { resources } from '../../../../../cluster/objects/objects.ts';
 import { quantityMilli, quantityValue } from '../../../../../cluster/objects/quantity.ts';
-import { confinedLabel, enforceLabel, grantsNamespace } from '../../../../../cluster/objects/records/grants.ts';
+import {
+  confinedLabel,
+  enforceLabel,
+  gpusAllowedLabel,
+  grantsNamespace,
+} from '../../../../../cluster/objects/records/grants.ts';
 import { previewAnnotation, previewHolderLabel } from '../../../../../cluster/objects/records/previews.ts';
 import type { Preview, PreviewTerms } from '../../../../../cluster/objects/records/previews.ts';
 import type { ObjectMeta } from '../../../../../cluster/objects/types.ts';
@@ -43,6 +48,7 @@ export function previewObjects(
     [confinedLabel]: name,
     [enforceLabel]: 'baseline',
     [enforceSizesLabel]: 'true',
+    ...(terms.gpus === true && { [gpusAllowedLabel]: 'true' }),
   };
   const namespace = {
     apiVersion: 'v1',

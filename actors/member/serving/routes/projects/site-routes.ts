@@ -3,9 +3,10 @@
 import { domainsPath } from '../../../../../cluster/objects/network/domain.ts';
 import { sharedGuardsOf } from '../../../../core/site-options.ts';
 import { pagesPath } from '../../../../../cluster/objects/network/site.ts';
+import { routedDomainsOf } from '../../../../../cluster/state/ingress/domain-owners.ts';
 import { deployFactsOf, deployFactsPath } from '../../../../../cluster/state/projects/deploy-facts.ts';
 import { sizeLimitsOf } from '../../../../../cluster/state/projects/size-limits.ts';
-import { whoMayList } from '../callers.ts';
+import { may, whoMayList } from '../callers.ts';
 import { statusFor } from '../cluster/observers.ts';
 import { isolationOf } from './closing-routes.ts';
 import { json } from '../decisions.ts';
@@ -27,6 +28,10 @@ export const siteRoutes: readonly Route[] = [
     handle: reading(({ core, params, request }) =>
       json({
         ...deployFactsOf(core.state, params.namespace),
+        // The API itself refuses other users a foreign domain.
+        routedDomains: may(core.state, request.user, 'create', 'ingresses')
+          ? routedDomainsOf(core.state, params.namespace)
+          : undefined,
         sizeLimits: sizeLimitsOf(core.state, params.namespace),
         sharedMiddlewares: sharedGuardsOf(core.state),
         user: request.user?.name,

@@ -128,6 +128,28 @@ test('required affinity, and anti-affinity in both directions, are respected', (
   assert.equal(names(holdersOf(beside(isOutside, required('podAntiAffinity', 'web')), {})), pool);
 });
 
+test('an anti-affinity reaches into other namespaces only if it names them', () => {
+  const holdersBeside = (more) => {
+    const affinity = (app) => {
+      const spec = required('podAntiAffinity', app);
+      Object.assign(spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0], more);
+      return spec;
+    };
+    const abroad = (spec) =>
+      clusterOf((node) => {
+        node.status.allocatable.cpu = '2';
+        const pod = podOn(node.metadata.name, 'other', spec);
+        return isOutside(node) ? [{ ...pod, metadata: { ...pod.metadata, namespace: 'abroad' } }] : [];
+      });
+    return [names(holdersOf(abroad(), affinity('other'))), names(holdersOf(abroad(affinity('web')), {}))];
+  };
+  const free = names(holdersOf(clusterOf(), {}));
+  assert.equal(holdersBeside({}), [free, free]);
+  assert.equal(holdersBeside({ namespaceSelector: { matchLabels: { team: 'none' } } }), [free, free]);
+  assert.equal(holdersBeside({ namespaceSelector: {} }), [pool, pool]);
+  assert.equal(holdersBeside({ namespaces: ['abroad', 'default'] }), [pool, pool]);
+});
+
 test("hollow workers change no user's spares, and no real node holds theirs", () => {
   const real = ['node-0', 'node-1', ...pool];
   const state = clusterOf(({ metadata, status }) => {

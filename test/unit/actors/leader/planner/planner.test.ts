@@ -11,7 +11,8 @@ import { confinedLabel, enforceLabel } from '../../../../../cluster/objects/reco
 import { app, budget, preferring, priorityClass, site, timings } from './planner-world.ts';
 import { patchedSources } from '../../../../../sim/swarm/mutants/mutant.ts';
 import { placementMutants, withEdit } from './mutants.ts';
-import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
+import { createOp, newborn, resources, updateOp } from '../../../../../cluster/objects/objects.ts';
+import { strayDatabaseCondition } from '../../../../../cluster/objects/records/projects/stray-databases.ts';
 import { recordResource } from '../../../../../cluster/objects/record-kinds.ts';
 
 /** Declares a test. A mutant's run sets PLACEMENT_TEST, to select only the test that should catch the mutant. */
@@ -190,6 +191,46 @@ rule("a pod's move is cancelled if its target node is cordoned", () => {
     [cluster.homes('web'), cluster.events('FailedRebalance')],
     ['11', ['Gave up the move: peer-2 is cordoned']],
   );
+});
+
+/** Does what a node does when it finds a database outside a pod's volumes. */
+function findDatabase({ world }, pod) {
+  const found = { type: strayDatabaseCondition, status: 'True', message: '/app/wiki.db' };
+  const status = { ...pod.status, conditions: [...pod.status.conditions, found] };
+  world.write([updateOp(resources.pods, pod, { ...pod, status })]);
+}
+
+rule("the planner doesn't move a pod with a database outside its volumes", () => {
+  const cluster = crowded([app('wiki', 2), app('web', 2)]);
+  for (const pod of cluster.podsOf('wiki')) findDatabase(cluster, pod);
+  cluster.pass(30);
+  assert.equal([cluster.homes('wiki'), cluster.homes('web'), cluster.events('FailedRebalance')], ['11', '12', []]);
+});
+
+rule("a pod's move is cancelled if a database is found in it meanwhile", () => {
+  const cluster = crowded([app('wiki', 2)]);
+  cluster.world.run(10_000);
+  for (const pod of cluster.podsOf('wiki')) if (pod.spec.nodeName === 'peer-1') findDatabase(cluster, pod);
+  cluster.pass(30);
+  assert.equal(
+    [cluster.homes('wiki'), cluster.events('FailedRebalance')],
+    ['11', ['Gave up the move: the pod keeps a database outside its volumes']],
+  );
+});
+
+rule('a ReplicaSet that shrinks keeps the pod with a database outside its volumes', () => {
+  for (const index of [0, 1]) {
+    const cluster = site('-');
+    cluster.deploy(app('wiki', 2));
+    const pod = cluster.podsOf('wiki')[index];
+    findDatabase(cluster, pod);
+    cluster.patch('deployments', 'wiki', { spec: { replicas: 1 } });
+    cluster.pass(5);
+    assert.equal(
+      cluster.podsOf('wiki').map(({ metadata }) => metadata.name),
+      [pod.metadata.name],
+    );
+  }
 });
 
 rule("a pod's move is cancelled if the new pod never becomes ready", () => {

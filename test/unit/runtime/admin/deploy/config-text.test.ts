@@ -2,7 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseConfig } from '../../../../../runtime/admin/deploy/compose/config-text.ts';
+import { parse } from 'yaml';
+import { parseConfig, withoutNeedlessWarnings } from '../../../../../runtime/admin/deploy/compose/config-text.ts';
 import { seededPicker } from '../../../../file-trees.ts';
 
 const noJson = () => assert.unreachable('Compose was started again');
@@ -33,6 +34,41 @@ test("strings that Compose's YAML output corrupts are read from its JSON output,
     c: ['\n x\ny'],
     'x-shoal': { port: 80 },
   });
+});
+
+test('lists of ports are read as the YAML parser reads them, and a text that looks like one stays text', async () => {
+  const pick = seededPicker(2);
+  const items = [
+    () => `mode: ingress\n        target: ${pick(65_536)}\n        published: "${pick(65_536)}"\n        protocol: udp`,
+    () => `mode: host\n        host_ip: 127.0.0.${pick(256)}\n        target: 80`,
+    () => `host_ip: ::1\n        published: 80-${81 + pick(9)}`,
+    () => 'target: 80\n        name: |\n          a\n\n          - target: 1\n        x-more:\n          port: 1',
+    () => '80:80',
+    () => '"443"',
+  ];
+  const list = () => Array.from({ length: 1 + pick(5) }, () => `      - ${items[pick(items.length)]()}\n`).join('');
+  for (let round = 0; round < 50; round++) {
+    const services = ['a', 'b'].map((name) => `  ${name}:\n    ports:\n${list()}${pick(2) ? '    tty: true\n' : ''}`);
+    const text = `x-text: |\n  services:\n    ports:\n${list()}`;
+    const yaml = `name: shop\nservices:\n${services.join('')}${pick(2) ? text : ''}`;
+    assert.equal(await parseConfig(yaml, noJson), parse(yaml));
+  }
+});
+
+test("Compose's warnings are kept, except those that only Swarm honours a key, or that `version` is obsolete", () => {
+  const warning = (text) => `time="2027-01-09T16:41:05Z" level=warning msg=${JSON.stringify(text)}\n`;
+  const unset = warning('The "Swarm" variable is not set. Defaulting to a blank string.');
+  const ofSwarm = [
+    'service "agent": deploy.mode: deploy.mode is only honored in Swarm mode',
+    'service "agent": ports[9100/tcp].mode: ports[].mode: host is only honored by the Swarm routing mesh',
+    'service "agent": deploy.placement: deploy.placement is only honored by the Swarm scheduler',
+  ];
+  assert.is(withoutNeedlessWarnings(ofSwarm.map(warning).toSpliced(1, 0, unset).join('')), unset);
+  const obsolete = [
+    '/shop/compose.yaml: `version` is obsolete',
+    '/shop/compose.yaml: the attribute `version` is obsolete, it will be ignored, please remove it to avoid potential confusion',
+  ];
+  assert.is(withoutNeedlessWarnings(obsolete.map(warning).toSpliced(1, 0, unset).join('')), unset);
 });
 
 test.run();

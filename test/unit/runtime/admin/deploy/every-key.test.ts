@@ -1,10 +1,11 @@
-// Tests that no key of a compose file is silently ignored: each changes the generated objects or causes a warning.
+// Tests that no key of a compose file is silently ignored: each changes the generated objects or causes a warning,
+// unless the source lists it as having no effect.
 
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
-import { handled } from '../../../../../runtime/admin/deploy/translate/keys.ts';
+import { handled, withoutEffect } from '../../../../../runtime/admin/deploy/translate/keys.ts';
 import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 
 const project = parse(readFileSync(new URL('every-key.yaml', import.meta.url), 'utf8'));
@@ -12,15 +13,18 @@ const surroundings = {
   imageOf: () => 'app:1',
   configOf: () => ({ volumes: [], ports: [], user: '', healthcheck: { test: ['CMD', 'own'] } }),
   directory: '/shop',
+  absolutePaths: new Set(['/mnt', '/mnt1']),
   read: () => [{ path: '', data: Buffer.from('text'), isExecutable: false }],
   variable: () => 'value',
   claims: new Map([['old', { className: 'local', size: '1Gi' }]]),
   headless: new Map(),
+  level: 12,
 };
 const translated = (file) => translate({ name: 'shop', ...file }, surroundings);
 
-/** Keys that are applied before the translation, by Compose itself or when images are resolved. */
-const appliedEarlier = /^(name|version|networks\.\*\.name|services\.\*\.(image|build|profiles|env_file|label_file))$/;
+/** Keys that are applied before the translation, by Compose itself, when the project is read, or when images are resolved. */
+const appliedEarlier =
+  /^(name|version|jobs|networks\.\*\.name|services\.\*\.(image|build|profiles|env_file|label_file|pre_start))$/;
 
 /** The path of each key that has no keys below it. */
 function leavesOf(value, path = []) {
@@ -38,22 +42,35 @@ function without(value, [key, ...rest]) {
   return copy;
 }
 
-test('the sample project uses every compose key that is listed as handled', () => {
-  const paths = leavesOf(project).map((path) => path.filter((key) => !/^\d+$/.test(key)));
-  const isInSample = (pattern) =>
-    paths.some((path) => pattern.split('.').every((key, at) => key === '*' || key === path[at]));
+function covers(pattern, path) {
+  const keys = path.filter((key) => !/^\d+$/.test(key));
+  return pattern.split('.').every((key, at) => key === '*' || key === keys[at]);
+}
+
+test('the sample project uses every compose key that is listed as handled or without effect', () => {
+  const isInSample = (pattern) => leavesOf(project).some((path) => covers(pattern, path));
   assert.equal(
-    [...handled].filter((pattern) => !appliedEarlier.test(pattern) && !isInSample(pattern)),
+    [...handled, ...withoutEffect].filter((pattern) => !appliedEarlier.test(pattern) && !isInSample(pattern)),
     [],
   );
   assert.equal(translated(project).refusals, []);
 });
 
-test("removing any one key from the compose file changes the deployment's plan or its warnings", () => {
+test("removing any one key from the compose file changes the deployment's plan or its warnings, unless it is listed", () => {
   const whole = JSON.stringify(translated(project));
   const idle = leavesOf(project).filter((path) => JSON.stringify(translated(without(project, path))) === whole);
   assert.equal(
-    idle.map((path) => path.join('.')),
+    idle,
+    leavesOf(project).filter((path) => [...withoutEffect].some((pattern) => covers(pattern, path))),
+  );
+});
+
+test('the manual names each key without effect', () => {
+  const page = readFileSync(new URL('../../../../../docs/reference/deploying.md', import.meta.url), 'utf8');
+  const [section] = /^### Keys without effect\n.*?^#/ms.exec(page);
+  const spelled = (pattern) => pattern.replace('services.*.', '').replace('*', 'NAME');
+  assert.equal(
+    [...withoutEffect].filter((pattern) => !section.includes(`\`${spelled(pattern)}\``)),
     [],
   );
 });

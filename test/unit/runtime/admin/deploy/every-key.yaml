@@ -3,6 +3,7 @@ services:
   web:
     platform: linux/arm64
     pull_policy: daily
+    logging: {driver: syslog}
     attach: false
     develop: {watch: [{path: .}]}
     entrypoint: [serve]
@@ -56,15 +57,17 @@ services:
     volumes:
       - {type: tmpfs, target: /run, tmpfs: {size: 1024}}
       - {type: volume, source: media, target: /media, read_only: true, consistency: cached, volume: {subpath: a}}
-      - {type: bind, source: /shop/key, target: /copy, bind: {selinux: z, create_host_path: false}}
+      - {type: bind, source: /shop/key, target: /copy, bind: {create_host_path: false}}
   db:
     pid: host
+    logging: {options: {mode: non-blocking}}
     healthcheck: {disable: true}
     devices: [/dev/kvm]
     networks: {outer: null}
     volumes:
       - {type: volume, source: data, target: /data, volume: {nocopy: true}}
       - {type: volume, source: old, target: /old}
+      - {type: bind, source: /mnt, target: /mnt, bind: {propagation: rslave, selinux: z}}
     deploy:
       replicas: 3
       endpoint_mode: dnsrr
@@ -77,19 +80,23 @@ services:
     network_mode: none
     healthcheck: {test: [CMD, check]}
     deploy: {mode: replicated-job, update_config: {order: start-first}}
+  model:
+    gpus: [{count: 2}]
+    deploy: {placement: {max_replicas_per_node: 1}, resources: {reservations: {devices: [{device_ids: [amd.com/gpu=0], driver: cdi}]}}}
+  vision: {runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: '1'}}
 networks:
-  inner: {internal: true, attachable: true}
+  inner: {internal: true, attachable: true, labels: {a: b}}
   outer: {external: true}
 volumes:
-  data: {name: rows}
+  data: {name: rows, labels: {a: b}}
   old: {external: true}
   media: {driver_opts: {type: nfs, o: addr=192.0.2.1, device: ':/media'}}
 secrets:
-  key: {file: /shop/key}
+  key: {file: /shop/key, labels: {a: b}}
   token: {environment: TOKEN}
   theirs: {external: true, name: other}
 configs:
-  motd: {content: hello}
+  motd: {content: hello, labels: {a: b}}
   site: {file: /shop/key}
   flag: {environment: TOKEN}
   ours: {external: true, name: another}

@@ -25,6 +25,10 @@ function workloadOf(clock, changes = {}, others = {}) {
 
 const needsClock = { depends_on: { clock: { condition: 'service_started' } } };
 const scaledByHand = { kind: 'Deployment', metadata: { name: 'clock' }, spec: { replicas: 2 } };
+const exposing = { configOf: () => ({ ports: ['8000/tcp'], volumes: [] }) };
+const web = { image: 'shop:2', expose: ['8000'] };
+const beat = { image: 'shop:2', command: ['celery', 'beat'] };
+const build = { context: '/shop', dockerfile: 'Dockerfile' };
 
 for (const [what, expected, ...given] of [
   ['a service without a port', true, {}],
@@ -35,6 +39,31 @@ for (const [what, expected, ...given] of [
   ['one that was scaled by hand', false, {}, { workloads: [scaledByHand] }],
   ['one that exposes a port', false, { expose: ['53/udp'] }],
   ['one whose image exposes a port', false, {}, { configOf: () => ({ ports: ['6379/tcp'], volumes: [] }) }],
+  ["a command in a server's image", true, beat, exposing, { web }],
+  ["an entrypoint in a server's image", true, { image: 'shop:2', entrypoint: ['cron'] }, exposing, { web }],
+  ["a command in another version of a server's image", true, { ...beat, image: 'shop:1' }, exposing, { web }],
+  ["a command in a server's build", true, { build, command: ['cron'] }, exposing, { web: { build } }],
+  ["a command in the image of another profile's server", true, beat, { ...exposing, otherServices: { web } }],
+  ["a server's image without a command", false, { image: 'shop:2' }, exposing, { web }],
+  ["a command in a server's image, with `expose`", false, { ...beat, expose: ['9000'] }, exposing, { web }],
+  ['one in a variable of its peer', false, beat, exposing, { web: { ...web, environment: { WS: 'ws://clock/' } } }],
+  [
+    'one that its peer calls by the name of its container',
+    false,
+    { ...beat, container_name: 'shop-clock' },
+    exposing,
+    { web: { ...web, environment: { WS: 'ws://shop-clock/' } } },
+  ],
+  ["one in its peer's command", false, beat, exposing, { web: { ...web, command: ['--join=clock:2380'] } }],
+  ["one named like its peer's subcommand", true, beat, exposing, { web: { ...web, command: ['run', 'clock'] } }],
+  ['a server with flags, alone in its image', false, { image: 'redis', command: ['--save', ''] }, exposing, { web }],
+  [
+    'a command in a build of its own',
+    false,
+    { build, command: ['a'] },
+    exposing,
+    { web: { build: { context: '/b' } } },
+  ],
   ['one with a domain', false, { 'x-shoal': { domain: 'example.com', port: 80 } }],
   ['one that another depends on', false, {}, {}, { web: needsClock }],
   ['one that a service of another profile depends on', false, {}, { otherServices: { web: needsClock } }],

@@ -3,12 +3,17 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { imageInspectedReason } from '../../../../../cluster/objects/records/projects/compose-annotations.ts';
+import { readReleases } from '../../../../../runtime/admin/deploy/releases/release-store.ts';
 import { resolveImages } from '../../../../../runtime/admin/deploy/resolve-images.ts';
 import { managedByLabel, manager, serviceLabel } from '../../../../../runtime/admin/deploy/translate/context.ts';
 
 const [published, built] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`);
 const service = (tag, more) => ({ image: `registry.invalid/chat:${tag}`, build: {}, ...more });
 const pulled = { images: { app: `${service('1').image}@${published}` }, published: { 'registry.invalid/chat': true } };
+
+async function draftWith(client, facts, units) {
+  return { facts, plan: { units }, storedImages: [], releases: await readReleases(client, 'chat') };
+}
 
 async function digestFor(app, choices, build = true) {
   const compose = {
@@ -21,8 +26,7 @@ async function digestFor(app, choices, build = true) {
   const { images } = await resolveImages(
     client,
     request,
-    { installed: [], pods: [], nodes: [], choices },
-    { units: [] },
+    await draftWith(client, { installed: [], pods: [], nodes: [], choices }, []),
   );
   return images.get('app').image.split('@')[1];
 }
@@ -61,7 +65,7 @@ test('a service of an inactive profile later gets the digest that was pinned for
   const image = 'registry.invalid/chat:1';
   const services = { app: { image }, tool: { image } };
   const client = clusterThatReadsImages();
-  function resolve(name, newest, choices) {
+  async function resolve(name, newest, choices) {
     const compose = {
       digestOf: async () => newest,
       allServices: async () => Object.keys(services),
@@ -69,9 +73,9 @@ test('a service of an inactive profile later gets the digest that was pinned for
     };
     const project = { name: 'chat', services: { [name]: services[name] } };
     const request = { compose, project, namespace: 'chat', services: [name], push: async () => [built], step() {} };
-    const draft = { units: [{ name, workload: { metadata: { name } } }] };
+    const units = [{ name, workload: { metadata: { name } } }];
     const facts = { installed: [], pods: [], nodes: [], choices };
-    return resolveImages(client, request, facts, draft);
+    return resolveImages(client, request, await draftWith(client, facts, units));
   }
   const { choices } = await resolve('app', published, {});
   const { images } = await resolve('tool', `sha256:${'c'.repeat(64)}`, choices);
@@ -103,8 +107,9 @@ test('a one-off that a rollback has left behind does not bring its newer image i
       step() {},
     };
     const facts = { installed: [jobOf(newer)], pods: [], choices: {} };
-    const draft = { units: [{ name: 'migrate', workload: jobOf(newer) }] };
-    const { images } = await resolveImages({ ...clusterThatReadsImages(), get }, request, facts, draft);
+    const client = { ...clusterThatReadsImages(), get };
+    const draft = await draftWith(client, facts, [{ name: 'migrate', workload: jobOf(newer) }]);
+    const { images } = await resolveImages(client, request, draft);
     return images.get('migrate').image.split('@')[1];
   }
   assert.is(await digestWith({}), published);

@@ -117,7 +117,8 @@ test('a published port takes no outsider for a private client, or the plan says 
   assert.equal(outcome({ hasOneNode: true }, false), ['Cluster', false, false]);
   assert.equal(outcome({ hasOneNode: true, isPortable: true }), ['Cluster', false, true]);
   assert.equal(outcome({ hasOneNode: true, isRelayed: true }, true), ['Local', false, true]);
-  assert.match(alone({ expose: ['80'], 'x-shoal': { domain: 'a.example.com' } }).warned, 'X-Forwarded-For');
+  const on80 = { ports: [{ target: 80, published: '80' }] };
+  assert.match(alone(on80, { ingressHasPort80: true }).warned, 'X-Forwarded-For');
 });
 
 test("two projects' backends differ in Traefik, which joins their names with dashes", () => {

@@ -104,13 +104,48 @@ test('a volume with a name of one letter, which Compose takes for a drive, gets 
 test('whatever differs from Compose is said', () => {
   assert.equal(
     translated(shop).warnings.map((line) => line.split(/[,;]/)[0]),
-    [
-      'services.shop_db.logging: ignored: the nodes keep and rotate logs',
-      'services.web.ports: 80 is not published',
-      'services.web.ports: 127.0.0.1:9229 is not published',
-      "services.web.x-shoal.domain: every request comes from the proxy's private address",
-    ],
+    ['services.web.ports: 80 is not published', 'services.web.ports: 127.0.0.1:9229 is not published'],
   );
+});
+
+const findingsOf = (...args) => {
+  const { refusals, warnings } = alone(...args);
+  return [...refusals.map((text) => `refused ${text}`), ...warnings].join('\n');
+};
+
+test('logging is refused if the output must not be stored, and gets a warning if it asks for more than rotation', () => {
+  const outcome = (logging, changes) => findingsOf({ logging }, {}, changes);
+  for (const driver of [undefined, 'json-file', 'local'])
+    assert.is(outcome({ driver, options: { 'max-size': '1m', 'max-file': '3', compress: 'true' } }), '');
+  assert.is(outcome({ options: { 'max-size': '1m', tag: 'a' } }), 'services.app.logging.options: ignored: tag');
+  assert.match(outcome({ driver: 'loki' }), /^services.app.logging.driver: ignored: .* none to loki/);
+  for (const changes of [{}, { isPortable: true }])
+    assert.match(outcome({ driver: 'none' }, changes), /^refused services.app.logging.driver: none can't work/);
+  for (const changes of [{ isSimulated: true }, { isAsUnderDocker: true }])
+    assert.match(outcome({ driver: 'none' }, changes), /^services.app.logging.driver: ignored/);
+});
+
+test('a service that asks for a proxy gets no warning about it, or about the network on which it meets it', () => {
+  const labels = { 'traefik.enable': 'true', 'traefik.http.routers.app.rule': 'Host(`a.example.com`)' };
+  const rest = { networks: { proxy: { external: true }, bus: { external: true } } };
+  const outcome = (app) => findingsOf({ expose: ['80'], ...app }, rest, { level: 12 });
+  assert.is(outcome({ 'x-shoal': { domain: 'a.example.com' } }), '');
+  assert.is(outcome({ labels, networks: { proxy: null } }), '');
+  assert.match(outcome({ labels, networks: { proxy: null, bus: null } }), 'SERVICE.PROJECT');
+  assert.match(outcome({ networks: { bus: null } }), 'SERVICE.PROJECT');
+});
+
+test("an external network opens a service to the project's others, with a warning if the file keeps them apart", () => {
+  const on = (...names) => ({ networks: Object.fromEntries(names.map((name) => [name, null])) });
+  const networks = { bus: { external: true }, back: {} };
+  const outcome = (app) => translated({ name: 'p', services: { app, db: on('back') }, networks });
+  assert.match(outcome(on('bus')).warnings.join(), 'it is also open to db;');
+  assert.not.match(outcome(on('bus', 'back')).warnings.join(), 'also open');
+  assert.is(outcome(on('bus')).find('NetworkPolicy', 'app'), undefined);
+});
+
+test('a volume needs no SELinux label', () => {
+  assert.is(findingsOf({ volumes: [bind('/shop/missing', { bind: { selinux: 'z' } })] }), '');
 });
 
 test('every name leads to every port, and headless Services do that outside Shoal', () => {
@@ -269,7 +304,7 @@ test("what can't work is refused by its service and key", () => {
     ['devices', { devices: [{ source: '/dev/kvm' }] }],
     ['a_future_key', { a_future_key: 1 }],
     ['deploy.placement', { deploy: { placement: { constraints: ['engine.labels.os==debian'] } } }],
-    ['deploy.mode', { deploy: { mode: 'global' } }],
+    ['deploy.mode', { deploy: { mode: 'global-job' } }],
     ['networks.x-net.ipv4_address', { networks: { 'x-net': { ipv4_address: '10.0.0.2' } } }],
     ['network_mode', { network_mode: 'service:vpn' }],
     ['post_start.user', { post_start: [{ command: ['a'], user: 'root' }] }],

@@ -7,8 +7,13 @@ import { createRandom } from '../../../../../cluster/random.ts';
 import { place } from '../../../../../cluster/state/indexes.ts';
 import { emptyContents } from '../../../../../cluster/state/state.ts';
 import { bringsBackClaims, pointBefore } from '../../../../../runtime/admin/backup/point-choice.ts';
-import { migratingServices, withoutOneOffs } from '../../../../../runtime/admin/deploy/releases/migrations.ts';
+import {
+  declaredMigrations,
+  migratingServices,
+  withoutOneOffs,
+} from '../../../../../runtime/admin/deploy/releases/migrations.ts';
 import { checkKeys } from '../../../../../runtime/admin/deploy/translate/keys.ts';
+import { translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 import { parseMoment } from '../../../../../runtime/cli/backup/moment.ts';
 
 function unit(name, { image = '1', claim, needs, hash, env } = {}) {
@@ -37,6 +42,29 @@ test('a deployment counts as a possible data migration if it changes the image o
   assert.not.ok(migrates('db', { env: [{ name: 'A' }] }));
   assert.ok(migrates('seed', { hash: 'a' }));
   assert.ok(migrates('setup', { hash: 'b' }, [unit('setup', { hash: 'b' })]), 'again after a rollback');
+});
+
+test('without depends_on, a service may migrate if a setting has a service with a volume as its host, but not in a history', () => {
+  const deployed = [unit('db', { claim: 'data' }), unit('cache'), unit('web')];
+  const planned = (value) => [unit('web', { image: '2', env: [{ name: 'A', value }] })];
+  const migrates = (value) => migratingServices(planned(value), deployed, []).length > 0;
+  const urls = ['postgres://a:b@db/shop', 'jdbc:mysql://db:3306/a', 'a:b@tcp(db:3306)/a', 'host=db user=a'];
+  for (const value of ['db', 'DB:5432', 'db.shop.svc', 'Server=db;Port=1', 'wait-for db:5432', ...urls]) {
+    assert.ok(migrates(value), value);
+    assert.equal(declaredMigrations(planned(value), deployed), []);
+  }
+  for (const value of ['', 'redis://cache/db', '/var/db', 'db.example.com', 'db.other', 'mydb', 'the db is down'])
+    assert.not.ok(migrates(value), value);
+});
+
+test("a service may migrate a database that its compose file's variables name by an alias", () => {
+  const surroundings = { claims: new Map(), headless: new Map(), directory: '/shop', read: () => [] };
+  const db = { container_name: 'shop_pg', volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
+  const services = { db, web: { environment: { DATABASE_URL: 'postgres://shop_pg/shop' } }, docs: {} };
+  const project = { name: 'shop', services, volumes: { data: {} } };
+  const unitsAt = (tag) =>
+    translate(project, { ...surroundings, imageOf: (name) => (name === 'db' ? 'db:1' : `app:${tag}`) }).plan.units;
+  assert.equal(migratingServices(unitsAt(2), unitsAt(1), []), ['web']);
 });
 
 test("a rollback skips one-off services, and their dependents wait for the one-offs' dependencies instead", () => {

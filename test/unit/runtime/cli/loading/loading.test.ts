@@ -1,5 +1,6 @@
 // The command's bundle follows its sources, and its cache of compiled code can only cost time.
 
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -95,6 +96,26 @@ test('compiled code is used only for the same source, and not once it is damaged
     writeFileSync(file, damaged);
     assert.equal(run('1 + 2'), { value: 3, isCached: false });
   }
+});
+
+test('a first run that is long enough for V8 to drop code still leaves a whole cache', () => {
+  const module = new URL('../../../../../runtime/cli/loading/code-cache.ts', import.meta.url);
+  function run(use, collections) {
+    const program = `
+      const { compileWithCache } = await import('${module}');
+      const source = Array.from({ length: 300 }, (_, n) => \`function f\${n}() { return \${n}; } f\${n}();\`).join('');
+      const { script, keep } = compileWithCache(Buffer.from(\`(() => { \${source} })\`), 'program.js', '${use}');
+      script.runInThisContext()();
+      for (let count = 0; count < ${collections}; count++) gc();
+      keep();
+      console.log(script.cachedDataRejected);`;
+    const flags = ['--expose-gc', '--stress-flush-code', '--input-type=module'];
+    return execFileSync(process.execPath, [...flags, '--eval', program], { encoding: 'utf8' }).trim();
+  }
+  assert.equal([run('short', 0), run('long', 10), run('long', 0)], ['undefined', 'undefined', 'false']);
+  const files = readdirSync(join(root, 'cache'), { recursive: true }).filter((path) => /\/(short|long)-/.test(path));
+  const [first, second] = files.map((path) => statSync(join(root, 'cache', path)).size);
+  assert.is(first, second);
 });
 
 test.run();

@@ -115,7 +115,7 @@ test('every format, compression and order gives the same image, which survives b
       found = await read(await archiveOf(image, random));
     assert.equal([found.names, found.image], [[name], image], `seed ${seed}`);
     const again = await read(found.rewritten);
-    assert.equal([again.names, again.image], [['other:2'], image], `seed ${seed}`);
+    assert.equal([again.names, again.image], [['docker.io/library/other:2'], image], `seed ${seed}`);
   }
 });
 

@@ -196,7 +196,10 @@ test('a spare comes from a neighbour if there is room, and serves only pods that
     list: async () => names.slice(1).map((id) => ({ id, tags: [] })),
   };
   const offer = { node: 'b', ref: 'first', sizeBytes: 100, grants: [grantOf('r.test/app', credentials[0])] },
-    neighbours = { offers: async () => [offer], borrow: (_, __, load) => load({ config: blob }, () => null) };
+    neighbours = {
+      offers: async () => [offer],
+      borrow: (_, __, load) => load({ config: blob, layers: [] }, () => null),
+    };
   const cluster = { node: 'a', pushed: () => null, store: async () => neighbours, lend() {} },
     { pull, find } = podImages({ store, disk, pulled: openPulledImages(dir) }, dir, cluster);
   const spare = (more) => ({
@@ -215,7 +218,7 @@ test('an image pinned by digest is copied from another node, and pulled from the
   const image = `r.test/app@${blob.digest}`;
   const login = { username: 'me', password: 'right' };
   const offer = { node: 'b', ref: image, grants: [grantOf('r.test/app', login)] };
-  async function sourceOf(request, borrow = (_, __, load) => load({ config: blob }, () => null)) {
+  async function sourceOf(request, borrow = (_, __, load) => load({ config: blob, layers: [] }, () => null)) {
     const dir = scratch();
     const store = {
       pull: async () => 'registry',

@@ -1,0 +1,16 @@
+// The workloads of a project's services that keep running: Deployments, and the DaemonSets of global services.
+
+import { at, fieldsOf } from '../../fields.ts';
+import { shoalKey } from '../../keys.ts';
+
+/** No node has this label, so a DaemonSet that selects it has no pods. A restored copy is held back in the same way. */
+export const stoppedSelector = shoalKey('suspended');
+
+/** Whether the workload's pods are meant to keep running, unlike those of a one-off. */
+export const isServer = (workload: unknown): boolean => at(workload, 'kind') === 'Deployment' || isDaemonSet(workload);
+
+export const isDaemonSet = (workload: unknown): boolean => at(workload, 'kind') === 'DaemonSet';
+
+/** Whether the workload asks for no pods: it has no replicas, or is a DaemonSet that was stopped. */
+export const wantsNoPods = (workload: unknown): boolean =>
+  at(workload, 'spec.replicas') === 0 || stoppedSelector in fieldsOf(at(workload, 'spec.template.spec.nodeSelector'));
