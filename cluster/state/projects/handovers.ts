@@ -31,6 +31,10 @@ function leavesOnPurpose(state: State, pod: Pod): boolean {
   return node !== null && isReadyNode(node);
 }
 
+/** Whether the pod is ending because its deployed service has been stopped or removed. No pod will follow it. */
+export const isStoppedWithService = (state: State, pod: Pod): boolean =>
+  isTerminating(pod) && composeServiceOf(pod) !== undefined && controllerOf(pod) !== null && !wantsPods(state, pod);
+
 export const takesConnections = (pod: Pod): boolean => isActive(pod) && isReady(pod);
 
 /** The pods of the deployed service that `member` belongs to. `member` may be any of that service's objects. */

@@ -20,6 +20,7 @@ import type { ObjectKey } from '../../../../cluster/ids.ts';
 import { limits } from '../../../../cluster/limits.ts';
 import { keepsEndpointForTraefik } from '../../../../cluster/state/ingress/ingress-backends.ts';
 import { podsMatching, refreshPodLabels } from '../../../../cluster/state/pods-by-label.ts';
+import { isStoppedWithService } from '../../../../cluster/state/projects/handovers.ts';
 import { get, list, podsOnNode } from '../../../../cluster/state/query.ts';
 import { slicesNaming } from '../../../../cluster/state/network/service-slices.ts';
 import type { State } from '../../../../cluster/state/state.ts';
@@ -105,7 +106,9 @@ function isEndpoint(pod: Pod): boolean {
 }
 
 function endpointOf(state: State, service: Service, pod: Pod): Endpoint {
-  const serving = isReady(pod), terminating = isTerminating(pod) && !keepsEndpointForTraefik(state, service, pod);
+  // The rules keep a last pod for as long as it serves, which would make every stop wait for the whole drain.
+  const serving = isReady(pod) && !isStoppedWithService(state, pod);
+  const terminating = isTerminating(pod) && !keepsEndpointForTraefik(state, service, pod);
   const ready = service.spec.publishNotReadyAddresses === true || (serving && !terminating);
   const { hostname, nodeName, subdomain } = pod.spec as Pod['spec'] & { readonly subdomain?: string };
   const named = hostname !== undefined && hostname !== '' && subdomain === service.metadata.name;
