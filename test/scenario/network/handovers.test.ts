@@ -82,11 +82,17 @@ test('new connections to a Service are not delayed after the loss of a node, or 
 
 test('a stopped service refuses new connections at once, and its pod runs until the open ones have closed', () => {
   const { scene, during, pod, change } = stage();
-  const sleeping = { name: 'web', image: 'shoal/app:1', ports: [{ containerPort: 80 }], lifecycle: { preStop: { sleep: { seconds: 5 } } } };
+  const sleeping = {
+    name: 'web',
+    image: 'shoal/app:1',
+    ports: [{ containerPort: 80 }],
+    lifecycle: { preStop: { sleep: { seconds: 5 } } },
+  };
   change({ template: { spec: { containers: [sleeping] } } });
   scene.until('a pod that drains', () => pod()?.spec.containers[0].lifecycle !== undefined, 30_000);
   const { metadata, status } = pod();
-  const isRunning = () => scene.world.checker.containers.live().some(({ container }) => container.pod.uid === metadata.uid);
+  const isRunning = () =>
+    scene.world.checker.containers.live().some(({ container }) => container.pod.uid === metadata.uid);
   const connection = scene.world.machine(1).podNetwork.connect(status.podIP);
   change({ replicas: 0 });
   scene.pass(500);
