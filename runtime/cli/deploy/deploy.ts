@@ -218,6 +218,7 @@ async function withPrepared<T>(
         project: project.name,
         directory: compose.directory,
         nodes: prepared.facts.nodes,
+        isPreview: prepared.facts.isPreview,
       });
       // Scripts call `run` often, so it repeats only what concerns the files that its command sees.
       const relevant = prepared.warnings.filter(

@@ -1,10 +1,12 @@
 // Looks for data that Compose would give to a volume that is about to start empty in the cluster.
 
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { textAt } from '../../../../cluster/objects/fields.ts';
-import type { Node } from '../../../../cluster/objects/types.ts';
+import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
+import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
 import { machineIds } from '../../../host/machine.ts';
+import { MissingProgram } from '../../../host/run-program.ts';
 import { succeed } from '../succeed.ts';
 import { kinds } from '../live/installed.ts';
 import { readLocal } from '../compose/local-files.ts';
@@ -23,10 +25,35 @@ interface Origin {
   readonly directory: string;
   /** Empty for a user who may not list them. */
   readonly nodes?: readonly Node[];
+  /** A preview is meant to start empty, so only data that is seen is worth a question. */
+  readonly isPreview?: boolean | undefined;
 }
+
+interface Finding {
+  readonly isRisk: boolean;
+  readonly text: string;
+}
+
+interface Search extends Origin {
+  /** The node that this computer is, if any. */
+  readonly node: Node | undefined;
+  /** The claims of all projects. */
+  readonly others: readonly KubeObject[];
+  /** The claims that the project's deployments have used. A new one among them has been deleted. */
+  readonly deployed: readonly string[];
+  readonly docker: DockerQuery;
+}
+
+/** Resolves with the output, which is empty if there is no such volume or no Docker. An error says why Docker can't tell. */
+type DockerQuery = (...args: string[]) => Promise<string | Error>;
 
 const nameAndProject = '--format={{.Name}} {{index .Labels "com.docker.compose.project"}}';
 const serviceName = '--format={{.Label "com.docker.compose.service"}}';
+
+/** Even a busy Docker answers these within seconds. */
+const dockerTimeoutMs = 30_000;
+/** How Docker's client says that nothing listens at the socket, before and since its release 29. */
+const noDaemon = /Is the docker daemon running|if the daemon is running/i;
 
 /**
  * A volume in the user's Docker is only a warning, since it is more often for development than the real one. On a node,
@@ -35,66 +62,106 @@ const serviceName = '--format={{.Label "com.docker.compose.service"}}';
 export async function dataElsewhere(
   client: Client,
   newClaims: readonly Manifest[],
-  { project, directory, nodes }: Origin,
+  origin: Origin,
 ): Promise<{ risks: string[]; warnings: string[] }> {
-  const risks: string[] = [],
-    warnings: string[] = [];
-  if (newClaims.length === 0) return { risks, warnings };
+  if (newClaims.length === 0) return { risks: [], warnings: [] };
   const others = (await listIfAllowed(client, kinds.claim)) ?? [];
-  const deployed = deployedUnits(await readReleases(client, newClaims[0]?.metadata.namespace ?? ''));
-  const deleted = deployed.flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
-  for (const { metadata } of newClaims) {
-    const source = metadata.annotations?.[sourceAnnotation] ?? '',
-      [kind, name = ''] = source.split(/:(.*)/);
-    const starts = `the volume ${metadata.name} starts empty`,
-      advice = deleted.includes(metadata.name)
-        ? "the cluster's own volume was deleted, and that copy may be much older"
-        : `\`shoal compose data import ${metadata.name}\` brings it`;
-    const ofOwnData = (): string[] => (!deleted.includes(metadata.name) && isOneOf(nodes) ? risks : warnings);
-    const twin = others.find((each) => each.metadata.annotations?.[sourceAnnotation] === source);
-    if (kind === 'nfs') {
-      if (twin !== undefined)
-        risks.push(
-          `the volume ${metadata.name} is the NFS export ${name}, whose files the project ${twin.metadata.namespace} uses too`,
-        );
-    } else if (kind === 'folder') {
-      const files = readLocal(join(directory, name), directory);
-      if (typeof files === 'string' || !files.every(isPlaceholder))
-        risks.push(`${starts}, without what ${spelled(name)} holds here; ${advice}`);
-    } else if (kind === 'volume') {
-      if (twin !== undefined)
-        risks.push(
-          `${starts}: the project ${twin.metadata.namespace} has the volume ${name}, and projects can't share one`,
-        );
-      const [found, owner] = (await docker('volume', 'inspect', nameAndProject, '--', name)).split(' ');
-      if (found !== '')
-        (owner === project ? ofOwnData() : warnings).push(
-          `${starts}, without the data of your Docker's volume ${name}; ${advice}`,
-        );
-    } else {
-      const [service, target] = name.split(/:(.*)/);
-      if ((await workloadsInDocker(project, target)).some((each) => each === service))
-        ofOwnData().push(`${starts}, without the data that ${service} has at ${target} in your Docker; ${advice}`);
-    }
-  }
-  return { risks, warnings };
+  const units = deployedUnits(await readReleases(client, newClaims[0]?.metadata.namespace ?? ''));
+  const deployed = units.flatMap(({ workload }) => claimsIn(workload)).map(({ claim }) => claim);
+  const node = origin.nodes?.find(isThisComputer);
+  const search = { ...origin, node, others, deployed, docker: dockerQueryOn(node) };
+  const findings: Finding[] = [];
+  for (const claim of newClaims) findings.push(...(await findingsOn(claim, search)));
+  return {
+    risks: findings.filter(({ isRisk }) => isRisk).map(({ text }) => text),
+    warnings: findings.filter(({ isRisk }) => !isRisk).map(({ text }) => text),
+  };
 }
 
-/** The project's containers that have a volume at `target`, by the names of their workloads in a cluster. */
-async function workloadsInDocker(project: string, target: string | undefined): Promise<string[]> {
+async function findingsOn({ metadata }: Manifest, search: Search): Promise<Finding[]> {
+  const { project, directory, others, docker } = search;
+  const source = metadata.annotations?.[sourceAnnotation] ?? '';
+  const [kind, name = ''] = source.split(/:(.*)/);
+  const wasDeleted = search.deployed.includes(metadata.name);
+  const starts = `the volume ${metadata.name} starts empty`;
+  const advice = wasDeleted
+    ? "the cluster's own volume was deleted, and that copy may be much older"
+    : `\`shoal compose data import ${metadata.name}\` brings it`;
+  const isDockersDataReal = !wasDeleted && search.node !== undefined;
+  const twin = others.find((each) => each.metadata.annotations?.[sourceAnnotation] === source)?.metadata.namespace;
+
+  function notChecked({ message }: Error): Finding[] {
+    if (!isDockersDataReal || search.isPreview === true) return [];
+    const [reason] = message.split('\n');
+    return [
+      risk(`${starts}, and this node's Docker may have its data; deploy again once \`docker ps\` works (${reason})`),
+    ];
+  }
+
+  if (kind === 'nfs') {
+    if (twin === undefined) return [];
+    return [risk(`the volume ${metadata.name} is the NFS export ${name}, whose files the project ${twin} uses too`)];
+  }
+  if (kind === 'folder') {
+    const files = readLocal(join(directory, name), directory);
+    if (typeof files === 'string' || !files.every(isPlaceholder))
+      return [risk(`${starts}, without what ${spelled(name)} holds here; ${advice}`)];
+    return [];
+  }
+  if (kind === 'volume') {
+    const shared =
+      twin === undefined
+        ? []
+        : [risk(`${starts}: the project ${twin} has the volume ${name}, and projects can't share one`)];
+    const answer = await docker('volume', 'inspect', nameAndProject, '--', name);
+    if (answer instanceof Error) return [...shared, ...notChecked(answer)];
+    if (answer === '') return shared;
+    const text = `${starts}, without the data of your Docker's volume ${name}; ${advice}`;
+    return [...shared, { isRisk: isDockersDataReal && answer.split(' ')[1] === project, text }];
+  }
+  const [service = '', target] = name.split(/:(.*)/);
   const filters = [`--filter=label=com.docker.compose.project=${project}`, `--filter=volume=${target}`];
-  const services = (await docker('ps', '--all', serviceName, ...filters)).split('\n').filter(Boolean).sort();
+  const answer = await docker('ps', '--all', serviceName, ...filters);
+  if (answer instanceof Error) return notChecked(answer);
+  if (!workloadNamesOf(answer).includes(service)) return [];
+  const text = `${starts}, without the data that ${service} has at ${target} in your Docker; ${advice}`;
+  return [{ isRisk: isDockersDataReal, text }];
+}
+
+const risk = (text: string): Finding => ({ isRisk: true, text });
+
+/** Takes a line for each container, with the name of its service. */
+function workloadNamesOf(lines: string): string[] {
+  const services = lines.split('\n').filter(Boolean).sort();
   return services.map((service, index) => workloadName(service, index - services.indexOf(service)));
 }
 
-const docker = (...args: string[]): Promise<string> =>
-  succeed(['docker', ...args]).then(
-    ({ output }) => output.trim(),
-    () => '',
-  );
+/** After one failure it asks no more, so that a hung Docker costs one timeout. */
+function dockerQueryOn(node: Node | undefined): DockerQuery {
+  let failure: Error | undefined;
+  return async (...args) => {
+    if (failure !== undefined) return failure;
+    try {
+      return (await succeed(['docker', ...args], { timeoutMs: dockerTimeoutMs })).output.trim();
+    } catch (error) {
+      const { message } = error as Error;
+      if (error instanceof MissingProgram || /no such volume/i.test(message)) return '';
+      if (noDaemon.test(message) && !shouldHaveDaemon(node)) return '';
+      failure = error as Error;
+      return failure;
+    }
+  };
+}
 
-/** Whether this computer is one of the nodes. Clones of a disk share a machine ID, but not a boot ID. */
-function isOneOf(nodes: readonly Node[] = []): boolean {
+/** A computer may have Docker's client alone. So may a container on a node, which has its boot ID but not its address. */
+function shouldHaveDaemon(node: Node | undefined): boolean {
+  if (!textAt(node, 'status.nodeInfo.containerRuntimeVersion').startsWith('docker:')) return false;
+  const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
+  return listAt(node, 'status.addresses').some((each) => own.includes(textAt(each, 'address')));
+}
+
+/** Clones of a disk share a machine ID, but not a boot ID. */
+function isThisComputer(node: Node): boolean {
   const { bootID } = machineIds();
-  return bootID !== '' && nodes.some((node) => textAt(node, 'status.nodeInfo.bootID') === bootID);
+  return bootID !== '' && textAt(node, 'status.nodeInfo.bootID') === bootID;
 }

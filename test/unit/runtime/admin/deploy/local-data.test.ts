@@ -6,21 +6,31 @@ import { dataElsewhere } from '../../../../../runtime/admin/deploy/changes/local
 import { sourceAnnotation } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { computer, runOn } from '../../../../../runtime/client/computer.ts';
 import { machineIds } from '../../../../../runtime/host/machine.ts';
+import { MissingProgram } from '../../../../../runtime/host/run-program.ts';
 
 const { bootID } = machineIds();
 const onLinux = bootID === '' ? test.skip : test;
 
+const client = { list: async () => ({ items: [] }), get: async () => null };
+const claimOf = (source) => ({
+  metadata: { namespace: 'shop', name: 'data', annotations: { [sourceAnnotation]: source } },
+});
+const nodeOf = (id, runtime = 'docker', address = '127.0.0.1') => ({
+  status: { addresses: [{ address }], nodeInfo: { bootID: id, containerRuntimeVersion: `${runtime}://1` } },
+});
+const failing = (errors) => async () => ({ code: 1, output: '', errors, timedOut: false });
+
 /** Counts the risks and the warnings. `owner` is the project of Docker's volume, or null if there is none. */
-async function findings({ source = 'volume:shop_data', owner = 'shop', nodeBootID = bootID }) {
-  async function runProgram(command) {
+async function findings({ source = 'volume:shop_data', owner = 'shop', nodeBootID = bootID, ...more }) {
+  async function working(command) {
+    if (owner === null) return failing('Error response from daemon: get shop_data: no such volume')();
     const output = command.join(' ').includes('.Labels') ? `shop_data ${owner}` : 'main_db\ncache\nmain_db';
-    return { code: owner === null ? 1 : 0, output, errors: '', timedOut: false };
+    return { code: 0, output, errors: '', timedOut: false };
   }
-  const client = { list: async () => ({ items: [] }), get: async () => null };
-  const claim = { metadata: { namespace: 'shop', name: 'data', annotations: { [sourceAnnotation]: source } } };
-  const nodes = nodeBootID === null ? [] : [{ status: { nodeInfo: { bootID: nodeBootID } } }];
+  const { runProgram = working, runtime, address, claims = [claimOf(source)], ...origin } = more;
+  const nodes = nodeBootID === null ? [] : [nodeOf(nodeBootID, runtime, address)];
   const { risks, warnings } = await runOn({ ...computer(), runProgram }, () =>
-    dataElsewhere(client, [claim], { project: 'shop', directory: '/srv/shop', nodes }),
+    dataElsewhere(client, claims, { project: 'shop', directory: '/srv/shop', nodes, ...origin }),
   );
   return { risks: risks.length, warnings: warnings.length };
 }
@@ -39,6 +49,41 @@ test('data on another computer, or of another project, is a warning, and a fresh
 
 test("another service's data at the same path is no finding", async () => {
   assert.equal(await findings({ source: 'anonymous:tool:/data' }), { risks: 0, warnings: 0 });
+});
+
+const denied = failing('permission denied while trying to connect to the Docker daemon socket');
+const stopped = [
+  'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?',
+  'failed to connect to the docker API at unix:///var/run/docker.sock; check if the path is correct and if the daemon is running',
+].map(failing);
+const missing = () => Promise.reject(new MissingProgram('docker is not installed'));
+
+onLinux("a node's Docker that can't be asked is a risk", async () => {
+  for (const source of ['volume:shop_data', 'anonymous:main-db:/data'])
+    for (const runProgram of [denied, ...stopped])
+      assert.equal(await findings({ source, runProgram }), { risks: 1, warnings: 0 });
+  assert.equal(await findings({ runProgram: denied, runtime: 'containerd' }), { risks: 1, warnings: 0 });
+});
+
+onLinux('a hung Docker costs one timeout, and is a risk for each volume', async () => {
+  const timeouts = [];
+  async function runProgram(_command, { timeoutMs }) {
+    timeouts.push(timeoutMs);
+    return { code: null, output: '', errors: '', timedOut: true };
+  }
+  const claims = ['volume:shop_data', 'anonymous:main-db:/data'].map(claimOf);
+  assert.equal(await findings({ claims, runProgram }), { risks: 2, warnings: 0 });
+  assert.equal(timeouts, [30_000]);
+});
+
+test('a node without Docker, a computer that is no node and a preview hear nothing of a failing `docker`', async () => {
+  const cases = [
+    ...[missing, ...stopped].map((runProgram) => ({ runProgram, runtime: 'containerd' })),
+    ...[missing, denied, ...stopped].map((runProgram) => ({ runProgram, nodeBootID: 'another' })),
+    ...stopped.map((runProgram) => ({ runProgram, address: '192.0.2.77' })),
+    { runProgram: denied, isPreview: true },
+  ];
+  for (const given of cases) assert.equal(await findings(given), { risks: 0, warnings: 0 });
 });
 
 test.run();
