@@ -1,6 +1,7 @@
-// Asks Compose for the values in the shell and in env files, so that they mean exactly what they mean there.
+// Reads the shell's variables and env files. Their values come from Compose, so that they mean exactly what they mean there.
 
 import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { devNull, tmpdir } from 'node:os';
 import { at, fieldsOf, textAt } from '../../../../cluster/objects/fields.ts';
@@ -63,6 +64,36 @@ export async function readEnvFile(
   const probe = { program, env: process.env, name: 'shoal', files: [] };
   const { values, warnings } = await environmentOf(probe, { env_file: [resolve(path).replaceAll('$', '$$$$')] });
   return { values, blank: blankVariablesIn(warnings) };
+}
+
+/** A value in quotes may span lines, and a backslash there escapes the next character. */
+const assignment =
+  /^[ \t]*(?:export[ \t]+)?(?<name>[\w.[\]-]+)[ \t]*[=:][ \t]*(?:'(?:\\.|[^\\'])*'|"(?<quoted>(?:\\.|[^\\"])*)"|(?<bare>[^\r\n]*))/gms;
+
+/**
+ * The text of each value into which Compose fills variables, which Compose itself never prints. That is none of a value
+ * in single quotes. A later assignment wins.
+ */
+export async function readEnvTemplates(paths: readonly string[]): Promise<Values> {
+  const texts = await Promise.all(paths.map(envTextOf));
+  const entries = texts
+    .flatMap((text) => [...text.matchAll(assignment)])
+    .map(({ groups: { name = '', quoted, bare = '' } = {} }) => [
+      name,
+      quoted?.replaceAll(/\\./gs, (escape) => (escape === '\\$' ? '$$' : escape)) ?? bare.replace(/ #.*/, ''),
+    ]);
+  return Object.fromEntries(entries);
+}
+
+/** Compose has already refused a path without a file, unless it is optional or stored. */
+async function envTextOf(path: string): Promise<string> {
+  try {
+    return (await readFile(path, 'utf8')).replace(/^\uFEFF/, '');
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (['ENOENT', 'ENOTDIR', 'EISDIR'].includes(code)) return '';
+    throw new Error(`can't read the env file ${path} (${code}); fix that, and run this again`, { cause: error });
+  }
 }
 
 /** The variables that Compose's warnings call unset. */

@@ -1,8 +1,8 @@
 // Finds the unset variables that would give a service an empty value for the first time.
 
-import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { at, fieldsOf } from '../../../../cluster/objects/fields.ts';
+import { readEnvTemplates } from '../compose/env-files.ts';
 import { workloadsIn } from '../live/installed.ts';
 import type { Request } from '../request.ts';
 import { objectName } from '../translate/context.ts';
@@ -31,7 +31,7 @@ export async function newBlanks(
     const paths = envFileTemplatesOf(fieldsOf(at(file, 'services'))[service]).map((template) =>
       resolve(compose.directory, interpolate(template, usage.values)),
     );
-    const lines = Object.entries(await linesIn(paths)).filter(
+    const lines = Object.entries(await readEnvTemplates(paths)).filter(
       ([name]) => own.listed?.includes(name) !== true && !usage.stored.includes(name),
     );
     const variables = blanksOf(comparison, { service, owner, own, lines: Object.fromEntries(lines) });
@@ -97,16 +97,4 @@ function blanksIn(text: string, { blank, values }: Usage): string[] {
   });
   const result = interpolate(marked, values);
   return blank.filter((name) => result.includes(`\0${name}\0`));
-}
-
-/** A later line wins. Compose has already refused a missing file, unless it is optional or stored. */
-async function linesIn(paths: readonly string[]): Promise<Values> {
-  const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8').catch(() => '')));
-  const lines = texts.join('\n').matchAll(/^[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*[=:][ \t]*(.*)/gm);
-  return Object.fromEntries(lines.map(([, name = '', value = '']) => [name, interpolatedPart(value)]));
-}
-
-function interpolatedPart(value: string): string {
-  if (value.startsWith("'")) return '';
-  return value.startsWith('"') ? value : value.replace(/\s#.*/, '');
 }
