@@ -31,7 +31,7 @@ export function copyBoundaryFor(objects: readonly KubeObject[]): KubeObject[] {
 export function copyBoundaryLines(objects: readonly KubeObject[], namespace: string): string[] {
   if (!objects.some(({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === copyBoundaryName)) return [];
   return [
-    "It has the original's credentials, so its pods may connect only to each other. That doesn't hold on the host's network, or on a node without a pod network.",
+    "It has the original's credentials, so its pods may connect only to each other. That doesn't hold on a node without a pod network.",
     `To let them connect elsewhere, run \`kubectl -n ${namespace} delete networkpolicy ${copyBoundaryName}\`.`,
   ];
 }

@@ -2,6 +2,7 @@
 // must not act as the original: nothing in it runs, it takes no domain or address, and it connects to nothing outside.
 
 import { registryOf } from '../../../cluster/api/routing/registry.ts';
+import { sameContent } from '../../../cluster/canonical.ts';
 import { objectKey, splitKey } from '../../../cluster/ids.ts';
 import { at, listAt, textAt, withAt, withoutAt } from '../../../cluster/objects/fields.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
@@ -14,9 +15,9 @@ import { usesKeptTransport } from '../../../cluster/objects/network/kept-connect
 import { get, objectsInNamespace } from '../../../cluster/state/query.ts';
 import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
-import { managedByLabel, manager } from '../deploy/translate/context.ts';
+import { manager } from '../deploy/translate/context.ts';
 import { shoalKey, withRestoredKeys } from '../../../cluster/objects/keys.ts';
-import { withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
+import { offHostNetwork, withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
 import { isStoredRecord } from '../deploy/variables/stored.ts';
 import { copyBoundaryFor } from './copy-boundary.ts';
 
@@ -34,6 +35,8 @@ export interface NamespaceObjects {
   readonly objects: readonly RestoredObject[];
   /** What a copy doesn't get, as `Kind name`. */
   readonly leftOut: readonly string[];
+  /** A copy's workloads that lose their node's network or ports, or the right to write to its folders. */
+  readonly restricted: readonly string[];
 }
 
 /** In a copy: on a workload, the replicas that it had. As a DaemonSet's node selector or a pod's gate, it holds them. */
@@ -90,8 +93,9 @@ export function namespaceObjects(state: State, source: string, target: string): 
         path: `${root}/namespaces/${target}/${resource.resource}`,
       };
     });
-  const leftOut = isCopy ? wanted.filter(actsAsOriginal).map(({ kind, metadata }) => `${kind} ${metadata.name}`) : [];
-  return { objects, leftOut };
+  const inCopy = (matches: (object: KubeObject) => boolean): string[] =>
+    isCopy ? wanted.filter(matches).map(({ kind, metadata }) => `${kind} ${metadata.name}`) : [];
+  return { objects, leftOut: inCopy(actsAsOriginal), restricted: inCopy((each) => !sameContent(offNode(each), each)) };
 }
 
 /** The cluster makes it again, or it is over and must not run twice. */
@@ -138,8 +142,11 @@ function renewed(state: State, saved: KubeObject, namespace: string): KubeObject
   return withoutKeys(withoutUid, 'spec.template.metadata.labels', /controller-uid$/);
 }
 
+const offNode = (object: KubeObject): KubeObject =>
+  isWorkload(object) ? offHostNetwork(withReadOnlyNodeFolders(object)) : object;
+
 function asCopy(saved: KubeObject, source: string): KubeObject {
-  const object = saved.metadata.labels?.[managedByLabel] === manager ? withReadOnlyNodeFolders(saved) : saved;
+  const object = offNode(saved);
   if (!isBuiltIn(object)) return object;
   if (scaled.includes(object.kind)) {
     const replicas = String((at(object, 'spec.replicas') as number | undefined) ?? 1);

@@ -56,7 +56,7 @@ export async function restoreInto(
   beforeChanges: (guardLosses: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const { client, opened, source, target } = restore;
-  const { objects: asSaved, leftOut } = namespaceObjects(opened.backup.state, source, target);
+  const { objects: asSaved, leftOut, restricted } = namespaceObjects(opened.backup.state, source, target);
   const objects = restore.isOwn ? asSaved : await withoutOpenedPorts(client, target, asSaved, restore.print);
   const claims = list<PersistentVolumeClaim>(opened.backup.state, storage.claims, source).filter(
     (claim) => controllerOf(claim)?.kind !== 'Pod',
@@ -82,6 +82,10 @@ export async function restoreInto(
   const savedObjects = objects.map((each) => each.saved);
   for (const line of variableLines(savedObjects, variables)) restore.print(line);
   if (leftOut.length > 0) restore.print(`Left out, because they would act as the original: ${leftOut.join(', ')}.`);
+  if (restricted.length > 0)
+    restore.print(
+      `These get no host network or host ports, and only read the folders that they share with the original: ${restricted.join(', ')}.`,
+    );
   if (failures.length > 0)
     throw new Error(
       `namespace ${target} is only partly restored. Fix these, and run this again:\n- ${failures.join('\n- ')}`,

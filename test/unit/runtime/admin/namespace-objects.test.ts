@@ -71,6 +71,53 @@ test("a copy's pods connect only to each other, and the original's aren't held b
   assert.equal(policiesIn(saved.world.state, 'default', 'default'), []);
 });
 
+test("a copy's pods stay off the host's network and ports, and only read the folders that the original writes", () => {
+  const volumes = [
+    { name: 'node', hostPath: { path: '/srv' } },
+    { name: 'export', nfs: { server: 'nas', path: '/' } },
+    { name: 'own', emptyDir: {} },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+  const container = { name: 'app', image: 'app', volumeMounts, ports: [{ containerPort: 25, hostPort: 25 }] };
+  const spec = {
+    hostNetwork: true,
+    volumes,
+    initContainers: [{ ...container, name: 'init' }],
+    containers: [container],
+  };
+  const world = createWorld();
+  createAll(world, [
+    object('v1', 'Namespace', { metadata: { name: 'default' } }),
+    object('v1', 'Pod', { spec }),
+    object('apps/v1', 'StatefulSet', { spec: { template: { spec } } }),
+    object('batch/v1', 'CronJob', { spec: { jobTemplate: { spec: { template: { spec } } } } }),
+    workload('Deployment', 'plain'),
+  ]);
+  const specsIn = (target) =>
+    namespaceObjects(world.state, 'default', target)
+      .objects.filter(({ object: { metadata } }) => metadata.name === 'shop')
+      .map(({ object: each }) => (each.spec.jobTemplate ?? each).spec.template?.spec ?? each.spec);
+  assert.equal(
+    specsIn('default').map(({ hostNetwork }) => hostNetwork),
+    [true, true, true],
+  );
+  for (const { hostNetwork, initContainers, containers } of specsIn('copy')) {
+    assert.not(hostNetwork);
+    for (const each of [...initContainers, ...containers]) {
+      assert.equal(
+        each.ports.map(({ containerPort, hostPort }) => [containerPort, hostPort]),
+        [[25, undefined]],
+      );
+      assert.equal(
+        each.volumeMounts.map(({ readOnly }) => readOnly),
+        [true, true, undefined],
+      );
+    }
+  }
+  const { restricted } = namespaceObjects(world.state, 'default', 'copy');
+  assert.equal(restricted.toSorted(), ['CronJob shop', 'Pod shop', 'StatefulSet shop']);
+});
+
 test("a Service comes back with its own transport, but not with Shoal's, which the other cluster may lack", () => {
   const world = createWorld();
   const services = Object.entries({ kept: keptTransport.reference, own: 'own@file' }).map(([name, transport]) =>
