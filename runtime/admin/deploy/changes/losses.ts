@@ -1,12 +1,13 @@
-// Finds the domains, guards and services that a plan takes away from a project, and the domains that its labels expose.
+// Finds the domains, guards, services and clients that a plan takes away from a project, and the domains that its labels expose.
 
 import { hostsOf } from '../../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
-import { isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
+import { findIn, isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
 import { guardLosses, newLabelDomains } from './exposures.ts';
 import { supersededIn } from './leftovers.ts';
 import type { Situation } from '../situation.ts';
 import { runsIn } from '../translate/workload.ts';
+import type { Unit } from '../translate/workload.ts';
 
 /** One sentence for each. */
 export function lossesOf({
@@ -30,8 +31,24 @@ export function lossesOf({
     ...newLabelDomains({ installed, before: deployed }, planned as KubeObject[]),
   ];
   const pruned = workloadsIn(installed).filter((each) => prune && hasLeft(each));
-  return [...ofSites, ...new Set(pruned.map((each) => serviceLoss(serviceOf(each) ?? '')))];
+  const isolated = plan.units.filter((unit) => isNewlyIsolated(unit, deployed, installed));
+  return [
+    ...ofSites,
+    ...new Set(pruned.map((each) => serviceLoss(serviceOf(each) ?? ''))),
+    ...new Set(isolated.map(({ name }) => clientLoss(name))),
+  ];
 }
+
+/** Release 0.11.0 recorded no shared networks, and left a service on an external one open to every pod. */
+function isNewlyIsolated(unit: Unit, deployed: readonly Unit[], installed: readonly KubeObject[]): boolean {
+  const policy = unit.network.find(({ kind }) => kind === 'NetworkPolicy');
+  if (policy === undefined || !unit.sharedNetworks?.some(({ isExternal }) => isExternal)) return false;
+  if (findIn(installed, unit.workload) === undefined || findIn(installed, policy) !== undefined) return false;
+  return !deployed.some(({ name, sharedNetworks }) => name === unit.name && sharedNetworks !== undefined);
+}
+
+const clientLoss = (service: string): string =>
+  `only services that share a network with ${service} would still reach it, except at its domains and published ports`;
 
 export const domainLoss = (host: string): string => `the domain ${host} would no longer be served`;
 export const serviceLoss = (service: string): string => `the service ${service} would be removed`;

@@ -310,17 +310,7 @@ function policyOf(context: ServiceContext, { published, webPort, routed }: Reach
     ([, other]) => networksOf(other).length > 0,
   );
   const neighbours = all.filter(([, other]) => networksOf(other).some((name) => networksOf(service).includes(name)));
-  if (externalCount > 0) {
-    // No policy can name all who may be on that network, such as a proxy on another node's host network.
-    const strangers = all.filter((each) => !neighbours.includes(each)).map(([name]) => name);
-    if (strangers.length > 0)
-      context.warn(
-        'networks',
-        `since it is on an external network, it is also open to ${strangers.join(', ')}; if it must not be, move it to a project of its own`,
-      );
-    return [];
-  }
-  const isInternal = own.every(({ internal }) => internal === true);
+  const isInternal = externalCount === 0 && own.every(({ internal }) => internal === true);
   if (neighbours.length === all.length && !isInternal) return [];
   const values = neighbours.map(([name]) => objectName(name)).sort();
   const siblings = [serviceLabel, runOfLabel].map((key) => ({

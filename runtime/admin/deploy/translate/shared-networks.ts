@@ -1,9 +1,10 @@
 // The networks on which a service meets other projects: external ones, and those to which the file gives a name.
 
+import { closedLabel } from '../../../../cluster/objects/network/closed-namespace.ts';
 import { networkLabel } from '../../../../cluster/objects/network/shared-networks.ts';
 import type { NetworkMember } from '../../../../cluster/objects/network/shared-networks.ts';
 import { nameError } from '../../../../cluster/objects/values/names.ts';
-import { hashOf, mayUseShoal, objectName } from './context.ts';
+import { hashOf, managedByLabel, manager, mayUseShoal, metadataOf, objectName } from './context.ts';
 import type { ServiceContext } from './context.ts';
 
 export type SharedNetwork = Omit<NetworkMember, 'service'>;
@@ -17,12 +18,21 @@ export function sharedNetworksOf({ project, service, surroundings }: ServiceCont
   });
 }
 
-/** For a NetworkPolicy: the projects that have joined a network which this file defines for the service. */
+/** For a NetworkPolicy: the other projects that the service meets on its networks. */
 export function joinersOf(context: ServiceContext): object[] {
-  if (!mayUseShoal(context.surroundings)) return [];
-  return sharedNetworksOf(context).map(({ network }) => ({
-    namespaceSelector: { matchLabels: { [networkLabel(network)]: 'external' } },
-  }));
+  const networks = sharedNetworksOf(context);
+  // The project's own namespace has the label of an external network too.
+  const isOther = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: [metadataOf(context).namespace] };
+  const othersWith = (label: object): object => ({ namespaceSelector: { matchExpressions: [label, isOther] } });
+  const recorded = (mayUseShoal(context.surroundings) ? networks : []).map(({ network, isExternal }) =>
+    isExternal
+      ? othersWith({ key: networkLabel(network), operator: 'Exists' })
+      : { namespaceSelector: { matchLabels: { [networkLabel(network)]: 'external' } } },
+  );
+  if (!networks.some(({ isExternal }) => isExternal)) return recorded;
+  // A project that was never closed has recorded none of its networks, so it may be on any.
+  const unrecorded = othersWith({ key: closedLabel, operator: 'DoesNotExist' });
+  return [...recorded, { ...unrecorded, podSelector: { matchLabels: { [managedByLabel]: manager } } }];
 }
 
 /** Docker's names can be longer than a label, and `a_b` is another network than `a-b`. */

@@ -5,8 +5,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse } from 'yaml';
 import { expand } from '../../../../../actors/agents/pod/env.ts';
+import { matchesSelector } from '../../../../../cluster/objects/selector.ts';
 import { nameError } from '../../../../../cluster/objects/values/names.ts';
-import { objectName } from '../../../../../runtime/admin/deploy/translate/context.ts';
+import { lossesOf } from '../../../../../runtime/admin/deploy/changes/losses.ts';
+import { objectName, selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { secondsOf, unescaped } from '../../../../../runtime/admin/deploy/translate/project.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 
@@ -135,13 +137,37 @@ test('a service that asks for a proxy gets no warning about it, or about the net
   assert.match(outcome({ networks: { bus: null } }), 'SERVICE.PROJECT');
 });
 
-test("an external network opens a service to the project's others, with a warning if the file keeps them apart", () => {
-  const on = (...names) => ({ networks: Object.fromEntries(names.map((name) => [name, null])) });
-  const networks = { bus: { external: true }, back: {} };
-  const outcome = (app) => translated({ name: 'p', services: { app, db: on('back') }, networks });
-  assert.match(outcome(on('bus')).warnings.join(), 'it is also open to db;');
-  assert.not.match(outcome(on('bus', 'back')).warnings.join(), 'also open');
-  assert.is(outcome(on('bus')).find('NetworkPolicy', 'app'), undefined);
+const onNetworks = (...names) => ({ networks: Object.fromEntries(names.map((name) => [name, null])) });
+const besideDb = (app) =>
+  translated({ name: 'p', services: { app, db: onNetworks('back') }, networks: { bus: { external: true }, back: {} } });
+
+test("a service on an external network admits other projects there, but not its own project's strangers", () => {
+  const { find, warnings } = besideDb(onNetworks('bus'));
+  const [{ from }] = find('NetworkPolicy', 'app').spec.ingress;
+  const admits = (namespace, labels, service) =>
+    from.some(
+      ({ namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': 'p' } }, podSelector = {} }) =>
+        matchesSelector(namespaceSelector, { 'kubernetes.io/metadata.name': namespace, ...labels }) &&
+        matchesSelector(podSelector, selectorOf(service)),
+    );
+  const closed = { 'shoal.dev/closed': 'incoming' };
+  const onBus = (role) => ({ ...closed, 'network.shoal.dev/bus': role });
+  for (const own of [onBus('external'), {}])
+    assert.equal([admits('p', own, 'app'), admits('p', own, 'db')], [true, false]);
+  const others = [onBus('external'), onBus('defined'), {}, closed].map((labels) => admits('q', labels, 'db'));
+  assert.equal(others, [true, true, true, false]);
+  assert.not.match(warnings.join(), 'also open');
+  assert.is(besideDb(onNetworks('bus', 'back')).find('NetworkPolicy', 'app'), undefined);
+});
+
+test('it takes consent to isolate a service that an older release left open on an external network', () => {
+  const { plan } = besideDb(onNetworks('bus'));
+  const all = objectsOf(plan);
+  const open = all.filter(({ kind, metadata }) => kind !== 'NetworkPolicy' || metadata.name !== 'app');
+  const older = plan.units.map((unit) => ({ ...unit, sharedNetworks: undefined }));
+  const losses = (installed, before) => lossesOf({ plan, installed, before, inFile: ['app', 'db'], prune: false });
+  assert.match(losses(open, older).join(), /^only services that share a network with app would still reach it/);
+  assert.equal([losses([], []), losses(all, older), losses(open, plan.units)], [[], [], []]);
 });
 
 test('a volume needs no SELinux label', () => {
