@@ -217,6 +217,7 @@ async function withPrepared<T>(
       const { risks, warnings } = await dataElsewhere(locked, newClaims, {
         project: project.name,
         directory: compose.directory,
+        mounts: compose.spelledMounts,
         nodes: prepared.facts.nodes,
         isPreview: prepared.facts.isPreview,
       });

@@ -1,7 +1,7 @@
 // Looks for data that Compose would give to a volume that is about to start empty in the cluster.
 
-import { networkInterfaces } from 'node:os';
-import { join } from 'node:path';
+import { homedir, networkInterfaces } from 'node:os';
+import { isAbsolute, resolve } from 'node:path';
 import { listAt, textAt } from '../../../../cluster/objects/fields.ts';
 import type { KubeObject, Node } from '../../../../cluster/objects/types.ts';
 import type { Client } from '../../../../sdk/client.ts';
@@ -17,12 +17,16 @@ import { claimsIn } from '../situation.ts';
 import { sourceAnnotation } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { isPlaceholder } from '../translate/folders.ts';
-import { spelled } from '../translate/paths.ts';
+import { isBelow, spelled } from '../translate/paths.ts';
+import { tieAdvice } from '../translate/placement.ts';
+import type { Mount } from '../translate/project.ts';
 import { workloadName } from '../translate/volumes.ts';
 
 interface Origin {
   readonly project: string;
   readonly directory: string;
+  /** With their sources as the file spells them. */
+  readonly mounts?: () => Promise<readonly Mount[]>;
   /** Empty for a user who may not list them. */
   readonly nodes?: readonly Node[];
   /** A preview is meant to start empty, so only data that is seen is worth a question. */
@@ -98,16 +102,20 @@ async function findingsOn({ metadata }: Manifest, search: Search): Promise<Findi
     ];
   }
 
+  async function inFolder(fromProject: string): Promise<Finding[]> {
+    const path = resolve(directory, fromProject);
+    const files = readLocal(path, directory);
+    if (typeof files === 'string' || !files.every(isPlaceholder))
+      return [risk(`${starts}, without what ${spelled(fromProject)} holds here; ${advice}`)];
+    if (wasDeleted || !(await mayBeOnServer(path, search))) return [];
+    return [risk(`${starts}, without what ${path} may hold on a server; import the files there, or ${tieAdvice}`)];
+  }
+
   if (kind === 'nfs') {
     if (twin === undefined) return [];
     return [risk(`the volume ${metadata.name} is the NFS export ${name}, whose files the project ${twin} uses too`)];
   }
-  if (kind === 'folder') {
-    const files = readLocal(join(directory, name), directory);
-    if (typeof files === 'string' || !files.every(isPlaceholder))
-      return [risk(`${starts}, without what ${spelled(name)} holds here; ${advice}`)];
-    return [];
-  }
+  if (kind === 'folder') return inFolder(name);
   if (kind === 'volume') {
     const shared =
       twin === undefined
@@ -126,6 +134,22 @@ async function findingsOn({ metadata }: Manifest, search: Search): Promise<Findi
   if (!workloadNamesOf(answer).includes(service)) return [];
   const text = `${starts}, without the data that ${service} has at ${target} in your Docker; ${advice}`;
   return [{ isRisk: isDockersDataReal, text }];
+}
+
+/**
+ * A relative path moves with the project, but an absolute one, or one in `~`, names a folder of the machine for which the
+ * file was written. With `x-shoal` on a mount, the file itself asks for a volume.
+ */
+async function mayBeOnServer(path: string, { directory, nodes = [], mounts, isPreview }: Origin): Promise<boolean> {
+  const isOnlyNode = nodes.length > 0 && nodes.every(isThisComputer);
+  if (isPreview === true || isOnlyNode || isBelow(path, directory)) return false;
+  const all = await mounts?.().catch(() => undefined);
+  if (all === undefined) return true;
+  const own = all.filter(({ source = '' }) => {
+    const expanded = source.replace(/^~/, homedir);
+    return isAbsolute(expanded) && resolve(expanded) === path;
+  });
+  return own.length > 0 && !own.some((mount) => 'x-shoal' in mount);
 }
 
 const risk = (text: string): Finding => ({ isRisk: true, text });

@@ -13,7 +13,7 @@ import { directoryOf, filesOf, mayExtendVolumes, regularFileText, withCopies, wi
 import type { Copies } from './compose-files.ts';
 import { parseConfig, withoutNeedlessWarnings } from './config-text.ts';
 import { succeed } from '../succeed.ts';
-import type { Project } from '../translate/project.ts';
+import type { Mount, Project } from '../translate/project.ts';
 import { blankVariablesIn, envFilesOf, probeName, probeVariables, withValuesOver } from './env-files.ts';
 import type { Values } from '../translate/interpolation.ts';
 import { withDerivedServices, withJobFilesRead, withJobsAsServices } from '../translate/derived-services.ts';
@@ -48,6 +48,8 @@ export interface Compose {
   read(profiles?: 'all'): Promise<Project>;
   /** The sources of the bind mounts that the file spells as absolute paths. */
   absolutePaths(): Promise<Set<string>>;
+  /** The mounts of all profiles, with their sources as the file spells them. */
+  spelledMounts(): Promise<Mount[]>;
   /** With the services of the profiles that are not active. */
   allServices(): Promise<string[]>;
   /** The variables of the environment and of `.env`. */
@@ -263,6 +265,14 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
     const all = await parsed('--profile=*', 'config').catch(() => parsed('config').catch(() => null));
     return [...new Set([...listed, ...Object.keys(all?.services ?? {})])];
   }
+
+  async function spelledMounts(): Promise<Mount[]> {
+    const words = ['--profile=*', 'config', '--no-path-resolution'];
+    // Compose would look for the env files from the current folder. Older releases lack the option that prevents it.
+    const { services } = await parsed(...words, '--no-env-resolution').catch(() => parsed(...words));
+    return Object.values(services).flatMap(({ volumes = [] }) => volumes);
+  }
+
   return {
     pass: ([command = '', ...args]) =>
       command === 'build'
@@ -285,10 +295,10 @@ export async function openCompose(flags: ComposeFlags, given?: Given): Promise<C
       };
     },
     async absolutePaths() {
-      const { services } = await parsed('--profile=*', 'config', '--no-path-resolution');
-      const sources = Object.values(services).flatMap(({ volumes = [] }) => volumes.map(({ source = '' }) => source));
+      const sources = (await spelledMounts()).map(({ source = '' }) => source);
       return new Set(sources.filter((source) => isAbsolute(source)));
     },
+    spelledMounts,
     allServices,
     variable,
     valuesOf: async (names) => probe(names, directory, await projectName()),

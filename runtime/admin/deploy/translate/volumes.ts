@@ -131,7 +131,8 @@ export function withClaims(project: Project, surroundings: Surroundings, finding
         key,
         `${source} is missing, so ${target} becomes a folder; if it should be a file, create it and deploy again`,
       );
-    if (files.length === 0 && !isBelow(path, directory) && !folders.claimOf(holder))
+    // A deployment asks for consent instead, which printed manifests can't.
+    if (surroundings.isPortable && files.length === 0 && !isBelow(path, directory) && !folders.claimOf(holder))
       findings.warn(
         key,
         `${source} has no files here, so it becomes an empty volume. If it is on a node, ${tieAdvice}`,

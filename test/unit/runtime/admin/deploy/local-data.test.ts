@@ -1,5 +1,7 @@
-// When data in the user's Docker stops a deployment that would start without it.
+// When data in the user's Docker or on a server stops a deployment that would start without it.
 
+import { homedir } from 'node:os';
+import { relative } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { dataElsewhere } from '../../../../../runtime/admin/deploy/changes/local-data.ts';
@@ -84,6 +86,33 @@ test('a node without Docker, a computer that is no node and a preview hear nothi
     { runProgram: denied, isPreview: true },
   ];
   for (const given of cases) assert.equal(await findings(given), { risks: 0, warnings: 0 });
+});
+
+/** The findings for a missing folder at `path`, which the file mounts as `source`. */
+const ofFolder = (path, source, { mount, ...more } = {}) =>
+  findings({
+    source: `folder:${relative('/srv/shop', path)}`,
+    mounts: async () => [{ type: 'bind', source, target: '/data', ...mount }],
+    nodeBootID: 'another',
+    ...more,
+  });
+
+test("a server's folder that has no files here is a risk", async () => {
+  const risky = { risks: 1, warnings: 0 };
+  assert.equal(await ofFolder('/srv/no-data', '/srv/no-data/'), risky);
+  assert.equal(await ofFolder('/srv/no-data', '/srv/no-data', { nodeBootID: null }), risky);
+  assert.equal(await ofFolder('/srv/no-data', '/srv/no-data', { nodes: [nodeOf(bootID), nodeOf('another')] }), risky);
+  assert.equal(await ofFolder(`${homedir()}/no-data`, '~/no-data'), risky);
+  const mounts = () => Promise.reject(new Error("Compose can't read the project"));
+  assert.equal(await ofFolder('/srv/no-data', '../no-data', { mounts }), risky, 'if its spelling is unknown');
+});
+
+onLinux('a missing folder is no finding if it moves with the project, or is meant to start empty', async () => {
+  const none = { risks: 0, warnings: 0 };
+  assert.equal(await ofFolder('/srv/no-data', '../no-data'), none);
+  assert.equal(await ofFolder('/srv/shop/data', '/srv/shop/data'), none);
+  for (const given of [{ mount: { 'x-shoal': { kind: 'data' } } }, { isPreview: true }, { nodeBootID: bootID }])
+    assert.equal(await ofFolder('/srv/no-data', '/srv/no-data', given), none);
 });
 
 test.run();

@@ -65,7 +65,8 @@ test("only a service that is tied to one node gets that node's folders and devic
   assert.is(find('Deployment', 'app').spec.strategy.type, 'Recreate');
   const untied = alone({ ...app, ...placed('node.hostname != a') });
   assert.match(untied.refused, /devices belong.*tie the/);
-  assert.match(untied.warned, /media.*empty volume.*tie the service/);
+  assert.not.match(untied.warned, 'empty volume', 'a deployment asks instead');
+  assert.match(alone(app, { isPortable: true }).warned, /media.*empty volume.*tie the service/);
   assert.is(untied.pod.spec.volumes[0].persistentVolumeClaim.claimName, 'folder-media');
   for (const device of ['/etc/passwd', '/dev/../etc', '/dev/a:/dev/a:x', '/dev/a,b'])
     assert.match(alone({ devices: [device], ...placed('node.hostname == a') }).refused, 'expected a device', device);
