@@ -76,13 +76,13 @@ const assignment =
  */
 export async function readEnvTemplates(paths: readonly string[]): Promise<Values> {
   const texts = await Promise.all(paths.map(envTextOf));
-  const entries = texts
-    .flatMap((text) => [...text.matchAll(assignment)])
-    .map(({ groups: { name = '', quoted, bare = '' } = {} }) => [
-      name,
-      quoted?.replaceAll(/\\./gs, (escape) => (escape === '\\$' ? '$$' : escape)) ?? bare.replace(/ #.*/, ''),
-    ]);
-  return Object.fromEntries(entries);
+  const assignments = texts.flatMap((text) => [...text.matchAll(assignment)]);
+  return Object.fromEntries(assignments.map(([, name = '', quoted, bare = '']) => [name, templateOf(quoted, bare)]));
+}
+
+function templateOf(quoted: string | undefined, bare: string): string {
+  if (quoted === undefined) return bare.replace(/ #.*/, '');
+  return quoted.replaceAll(/\\./gs, (escape) => (escape === '\\$' ? '$$' : escape));
 }
 
 /** Compose has already refused a path without a file, unless it is optional or stored. */
