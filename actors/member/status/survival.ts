@@ -25,17 +25,11 @@ import { zoneSurvival } from './zone-survival.ts';
 import { hasWitnessedPair, witnessesIn } from '../../../cluster/state/nodes/servers.ts';
 import { twoCopiesText, witnessTrustText } from '../../../cluster/objects/records/nodes/witness.ts';
 import { allVolumeHealth } from '../../../cluster/state/volumes/replicated-volumes.ts';
+import { startFailures } from '../../../cluster/objects/kinds/pod-state.ts';
 import { subjectOf, workloadOf } from '../../../cluster/state/applications/applications.ts';
 import { helperPodOf } from '../../leader/controllers/volume-task/helper-pod.ts';
 
 const exceptionsMax = 20;
-const startFailures = new Set([
-  'ErrImagePull',
-  'ErrImageNeverPull',
-  'ImagePullBackOff',
-  'InvalidImageName',
-  'CreateContainerConfigError',
-]);
 
 const { podsMax, nodesMax } = reschedulingLimits;
 const roomNotChecked = `whether every application would start elsewhere, because there are more than ${nodesMax} nodes or ${podsMax} pods. \`shoal rehearse\` checks that.`;
@@ -116,7 +110,7 @@ const unstartableSubjects = (state: State): Set<string> =>
 
 function isUnstartable({ status }: Pod): boolean {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const hasFailedToStart = containers.some(({ state }) => startFailures.has(state?.waiting?.reason ?? ''));
+  const hasFailedToStart = containers.some(({ state }) => startFailures.includes(state?.waiting?.reason ?? ''));
   return status?.phase === 'Pending' && hasFailedToStart;
 }
 

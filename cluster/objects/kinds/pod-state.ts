@@ -15,6 +15,15 @@ export const isTerminating = (pod: Pod): boolean => pod.metadata.deletionTimesta
 /** Counts towards its owner's replicas. */
 export const isActive = (pod: Pod): boolean => !isEnded(pod) && !isTerminating(pod);
 
+/** The reasons of a waiting container whose image or configuration keeps it from starting. */
+export const startFailures: readonly string[] = [
+  'ErrImagePull',
+  'ErrImageNeverPull',
+  'ImagePullBackOff',
+  'InvalidImageName',
+  'CreateContainerConfigError',
+];
+
 /** Milliseconds until a pod has been ready for long enough; 0 if it has, null if it is not ready. */
 export function availableInMs(pod: Pod, minReadySeconds: number, nowWallMs: number): number | null {
   if (!isReady(pod)) return null;

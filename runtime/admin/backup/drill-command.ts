@@ -19,7 +19,7 @@ import {
 import { at, listAt, textAt } from '../../../cluster/objects/fields.ts';
 import { lacksEngine } from '../../../cluster/objects/network/node-network.ts';
 import { resources } from '../../../cluster/objects/objects.ts';
-import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
+import { isActive, startFailures } from '../../../cluster/objects/kinds/pod-state.ts';
 import { claimKey } from '../../../cluster/objects/kinds/storage.ts';
 import type { Container, KubeObject, Node, Pod } from '../../../cluster/objects/types.ts';
 import type { ClaimReference } from '../../../cluster/objects/records/backups/volume-task.ts';
@@ -55,8 +55,8 @@ const namespace = 'kube-system';
 const collection = (resource: string): string => `/api/v1/namespaces/${namespace}/${resource}`;
 /** On the pod and its Secrets. */
 const label = 'shoal.dev/drill';
-/** The pod can't start for these reasons, which say nothing about the backup. */
-const startErrors = ['CreateContainerConfigError', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'];
+/** The pod can't start for these reasons, which say nothing about the backup. A failed pull counts once it backs off. */
+const startErrors = startFailures.filter((reason) => reason !== 'ErrImagePull');
 
 /** The command is the live claim's, if any, so a new one can be tried at once. The application is that of the backup. */
 export function commandOf(live: State, saved: State, claim: ClaimReference): Command | null {

@@ -48,7 +48,7 @@ export async function inspectOnNode(client: Client, inspection: Inspection): Pro
       const { reason = '', message = '' } = pod?.status?.containerStatuses?.[0]?.state?.waiting ?? {};
       if (reason === imageInspectedReason) return JSON.parse(message) as InspectedImage;
       const scheduled = conditionOf(pod?.status?.conditions, 'PodScheduled');
-      const obstacle = stuckReasons.test(reason)
+      const obstacle = stuckReasons.includes(reason)
         ? message
         : pod === undefined
           ? noPod

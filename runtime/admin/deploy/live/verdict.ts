@@ -15,7 +15,7 @@ import { endOf } from '../../../../cluster/objects/kinds/job.ts';
 import type { Job } from '../../../../cluster/objects/kinds/job.ts';
 import { controllerOf } from '../../../../cluster/objects/objects.ts';
 import { claimNamesOf } from '../../../../cluster/objects/kinds/storage.ts';
-import { isActive } from '../../../../cluster/objects/kinds/pod-state.ts';
+import { isActive, startFailures } from '../../../../cluster/objects/kinds/pod-state.ts';
 import type { Deployment, KubeObject, Pod, ReplicaSet } from '../../../../cluster/objects/types.ts';
 import { serviceOf, findIn } from './installed.ts';
 import { isWorthAwaiting, podsOf } from './stop.ts';
@@ -50,7 +50,7 @@ const shellErrors = new Map<number | undefined, string>([
   [126, "a command can't be executed"],
   [127, 'a command or a library was not found'],
 ]);
-export const stuckReasons = /^(ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer|RunContainerError)/;
+export const stuckReasons = [...startFailures, 'CreateContainerError', 'RunContainerError'];
 
 export function jobVerdict(job: Job, pods: readonly Pod[]): Verdict {
   const end = endOf(job),
@@ -239,7 +239,7 @@ function startOf(pod: Pod): Verdict | null {
   const { running, terminated, waiting } = laggardOf(pod)?.state ?? {};
   if (running !== undefined || terminated !== undefined) return null;
   return {
-    state: stuckReasons.test(waiting?.reason ?? '') ? 'stuck' : 'waiting',
+    state: stuckReasons.includes(waiting?.reason ?? '') ? 'stuck' : 'waiting',
     text: waiting?.message || 'starting',
     pod,
   };
