@@ -92,8 +92,11 @@ function responseOf(stream: ClientHttp2Stream, signal: AbortSignal): Promise<Res
       const error = failure ?? new Error('the connection was lost');
       // This has no effect once the response has begun.
       reject(new NoAnswer(messageOf(error), stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM));
-      if (failure === undefined && stream.rstCode === constants.NGHTTP2_NO_ERROR) body.end();
-      else body.destroy(error);
+      if (failure !== undefined || stream.rstCode !== constants.NGHTTP2_NO_ERROR) return void body.destroy(error);
+      // If the connection has closed, the stream may still hold up to a window of data that a slow reader hasn't taken.
+      stream.unpipe(body);
+      for (let rest: unknown = stream.read(); rest !== null; rest = stream.read()) body.write(rest);
+      body.end();
     });
   });
 }

@@ -10,11 +10,11 @@ import { blobsOf, bytesOf } from '../../../cluster/objects/records/images/stored
 import type { Build, ImageBlob } from '../../../cluster/objects/records/images/stored-images.ts';
 import { repositoryPath } from '../../../cluster/protocol/image-store.ts';
 import type { HeldLayers, MissingBlobs, NewImage, PushedImage } from '../../../cluster/protocol/image-store.ts';
+import { allEnded, createLimiter } from '../../client/at-once.ts';
 import type { Endpoint } from '../../client/kubeconfig.ts';
 import { until } from '../../client/waiting.ts';
 import { compressed, isDamage } from '../../engines/images/store/streams.ts';
 import type { Chunks } from '../../engines/images/store/streams.ts';
-import { createStartQueue } from '../../engines/shared/start-queue.ts';
 import { PeerFailure, storeClient } from './store-client.ts';
 import type { Post } from './store-client.ts';
 import { messageOf } from '../../../cluster/error-message.ts';
@@ -67,15 +67,24 @@ export async function pushImage(endpoint: Endpoint, push: Push): Promise<PushedI
   }
 }
 
-/** Those of these layers that the cluster has. Rejects if the first peer is down, or from before release 0.12.0. */
+/** Those of these layers that the cluster has. Rejects if no peer answers, or one from before release 0.12.0 does. */
 export async function heldLayers(
   endpoint: Endpoint,
   repository: string,
   namespace: string | undefined,
   digests: readonly string[],
 ): Promise<readonly ImageBlob[]> {
-  const post = storeClient(endpoint, endpoint.servers[0] ?? '');
-  return (await post<HeldLayers>(`${repositoryPath(repository, namespace)}?held`, { digests })).layers;
+  const path = `${repositoryPath(repository, namespace)}?held`;
+  let failure: unknown;
+  for (const server of endpoint.servers) {
+    try {
+      return (await storeClient(endpoint, server)<HeldLayers>(path, { digests })).layers;
+    } catch (error) {
+      if (!(error instanceof PeerFailure)) throw error;
+      failure = error;
+    }
+  }
+  throw failure;
 }
 
 async function pushThrough(post: Post, push: Push): Promise<PushedImage> {
@@ -111,11 +120,12 @@ async function upload(post: Post, path: string, { builds, read, report }: Push):
     });
     nodes.add((await post<{ node: string }>(`${path}?blob=${blob.digest}&size=${blob.size}`, body)).node);
   }
-  const inTurn = createStartQueue(uploadsMax, imageStoreLimits.transferMsMax);
-  await Promise.all(missing.map((blob) => inTurn(() => send(blob)))).catch((error: unknown) => {
+  function fail(error: unknown): never {
     hasFailed = true;
     throw error;
-  });
+  }
+  const inTurn = createLimiter(uploadsMax);
+  await allEnded(missing.map((blob) => inTurn(() => send(blob).catch(fail))));
   const layers = new Set(builds.flatMap((build) => build.layers.map(({ digest }) => digest)));
   report({
     type: 'sent',

@@ -37,8 +37,6 @@ export interface Exchange {
   lastOne(): void;
   /** Cuts the client off: its stream, or its connection where it has but one. */
   destroy(): void;
-  /** Like `destroy`, for protocols in which that could pass for the end of a complete response. */
-  abort?(): void;
 }
 
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): Exchange {
@@ -57,7 +55,7 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
         // As text it goes out in one piece with the head: half of the TLS records, no gathering write.
         response.end(body);
       });
-      watch(response);
+      watch(response, () => response.destroy());
     },
     begin(status, headers) {
       attempt(response, () => {
@@ -78,6 +76,8 @@ export function http2Exchange(
   stream: ServerHttp2Stream, headers: IncomingHttpHeaders, raw: readonly string[],
 ): Exchange {
   const gone = (): boolean => stream.destroyed || stream.closed;
+  // A reset without an error would pass for the end of a whole response.
+  const destroy = (): void => { stream.destroy(new Error('the response is incomplete')); };
   stream.on('error', destroyStream).on('close', dropListeners);
   return {
     method: String(headers[':method'] ?? 'GET'), target: String(headers[':path'] ?? '/'), headers,
@@ -96,7 +96,7 @@ export function http2Exchange(
         // What nobody reads would hold the stream open.
         stream.resume();
       });
-      watch(stream);
+      watch(stream, destroy);
     },
     begin(status, fields) {
       if (!gone()) attempt(stream, () => stream.respond({ ...fields, ':status': status }));
@@ -110,8 +110,7 @@ export function http2Exchange(
       stream.resume();
     },
     lastOne: () => { stream.session?.close(); },
-    destroy: () => { stream.destroy(); },
-    abort: () => { stream.destroy(new Error('the response is incomplete')); },
+    destroy,
   };
 }
 
@@ -134,9 +133,9 @@ function attempt(answer: Writable, send: () => void): void {
 }
 
 /** An answer that its client does not take is not kept for ever. */
-function watch(answer: Writable): void {
+function watch(answer: Writable, cutOff: () => void): void {
   if (answer.writableLength === 0 || answer.destroyed) return;
-  const timer = setTimeout(() => answer.destroy(), limits.answerSilenceMsMax);
+  const timer = setTimeout(cutOff, limits.answerSilenceMsMax);
   answer.once('close', () => clearTimeout(timer));
 }
 

@@ -119,7 +119,7 @@ function events(exchange: Exchange): Pick<Exchange, 'answer' | 'begin' | 'write'
       rest = lines.pop() ?? '';
       const frames = lines.filter((line) => line !== '').map(frameOf);
       if (frames.every((frame) => frame !== null)) exchange.write(Buffer.concat(frames), taken);
-      else (exchange.abort ?? exchange.destroy)();
+      else exchange.destroy();
     },
   };
 }

@@ -125,7 +125,7 @@ function relayResponse(client: Exchange, response: IncomingMessage, links: LinkC
   }
   if (!hasBody) return client.end();
   const sink = new Writable({ write: (chunk: Buffer, _encoding, done) => client.write(chunk, done) });
-  pipeline([response, ...stages, sink], (error) => (error ? (client.abort ?? client.destroy)() : client.end()));
+  pipeline([response, ...stages, sink], (error) => (error ? client.destroy() : client.end()));
 }
 
 /**

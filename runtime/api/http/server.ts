@@ -259,11 +259,7 @@ export function createClients(
       if (streams.end(id, flow, end)) open.delete(id);
     },
     flowGrant: streams.grant,
-    breakOff(id) {
-      // Over HTTP/2, a plain reset passes for the end of a whole response.
-      open.get(id)?.abort?.();
-      destroy(id);
-    },
+    breakOff: destroy,
     dismiss: (id) => open.get(id)?.lastOne(),
     respond(id, answer) {
       const exchange = open.get(id);

@@ -38,7 +38,7 @@ export function transferClient(exchange: Exchange, onStatus: (status: number) =>
         exchange.end();
       } catch (error) {
         if (!hasBegun) throw error;
-        (exchange.abort ?? exchange.destroy)();
+        exchange.destroy();
       }
     },
   };

@@ -9,8 +9,12 @@ import * as assert from 'uvu/assert';
 import { projectClient } from '../../../../runtime/admin/deploy/live/client.ts';
 import { untilChanged } from '../../../../runtime/admin/deploy/live/watching.ts';
 import { createAuthority, issueServing } from '../../../../runtime/api/http/certificates.ts';
+import { heldLayers } from '../../../../runtime/admin/images/push.ts';
+import { http2Exchange } from '../../../../runtime/api/http/exchange.ts';
+import { exchange } from '../../../../runtime/client/exchange.ts';
 import { NoAnswer } from '../../../../runtime/client/no-answer.ts';
 import { createHttpTransport } from '../../../../runtime/client/transport.ts';
+import { freePort } from '../../../ports.ts';
 
 const authority = await createAuthority('test');
 const serving = await issueServing(authority, 'api', ['kubernetes'], ['127.0.0.1']);
@@ -66,6 +70,7 @@ test('a server with a certificate of another authority gets nothing', () =>
 test('an answer that breaks off is no answer, and the next request works', async () => {
   const ends = {
     '/reset': ({ stream }) => stream.destroy(new Error('incomplete')),
+    '/cut-off': ({ stream, headers, rawHeaders }) => http2Exchange(stream, headers, rawHeaders).destroy(),
     '/lost': (_, sockets) => sockets.at(-1).destroy(),
     '/silent': () => {},
   };
@@ -83,6 +88,37 @@ test('an answer that breaks off is no answer, and the next request works', async
     }
     assert.is(sockets.length, 3, 'only a lost or silent connection is replaced');
   });
+});
+
+test('a slow reader gets all of an answer that arrived before the connection closed', () => {
+  const bytes = 2 ** 20;
+  const sent = Promise.withResolvers();
+  function answer({ stream }, response) {
+    // The reply to a ping follows all that was written before it.
+    const { session } = stream;
+    stream.once('close', () => session.ping(sent.resolve));
+    response.end(Buffer.alloc(bytes, 'x'));
+  }
+  return withServer(answer, async ({ endpoint, sockets, send }) => {
+    const response = await exchange(endpoint, endpoint.servers[0], { method: 'GET', path: '/' }, { isShared: true });
+    await sent.promise;
+    sockets[0].destroy();
+    // By the end of a request on the next connection, the client has seen the first one close.
+    await send();
+    assert.is((await text(response)).length, bytes);
+  });
+});
+
+test('the layers that the cluster holds are asked of the next peer if the first is down', () => {
+  const layers = [{ digest: 'sha256:a', size: 1 }];
+  return withServer(
+    (_, response) => response.end(JSON.stringify({ layers })),
+    async ({ endpoint }) => {
+      const servers = [`https://127.0.0.1:${await freePort()}`, ...endpoint.servers];
+      assert.equal(await heldLayers({ ...endpoint, servers }, 'app', undefined, ['sha256:a']), layers);
+    },
+    createServer,
+  );
 });
 
 test('a refused stream and a refused connection count as not sent', () =>
