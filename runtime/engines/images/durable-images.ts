@@ -17,7 +17,7 @@ import { openImageJournal } from './image-journal.ts';
 import type { Arrival, ImageJournal } from './image-journal.ts';
 import type { ImageStates } from './image-states.ts';
 import type { StoredImage } from './own-images.ts';
-import { countLoadedLayers } from './partial-loads.ts';
+import { chainIdsOf, countLoadedLayers } from './partial-loads.ts';
 import type { EngineImages } from './pod-images.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 import { setAside } from './set-aside.ts';
@@ -138,7 +138,7 @@ export class DurableImages {
    */
   async reusableLayers(config: string, digests: readonly string[]): Promise<number> {
     await this.#recovered();
-    if (digests.some((digest) => this.#journal.interrupted.has(digest))) return 0;
+    if (chainIdsOf(digests).some((id) => this.#journal.interrupted.has(id))) return 0;
     if (this.#states.idsOf('suspect').length > 0) await this.#prune();
     for (const id of this.#states.suspects()) {
       const first = await this.#disk.firstLayerOf(id).catch(() => null);
@@ -156,17 +156,14 @@ export class DurableImages {
     // One of these may be the interrupted pull's own image, which has lost its name.
     const nameless = interrupted.has(image) ? (await this.#store.list()).filter(hasNoName).map(({ id }) => id) : [];
     const trusted = (await this.#prune()).filter((id) => !this.#states.isSuspect(id) && !nameless.includes(id));
+    const chainIds = chainIdsOf(layers?.digests ?? []);
     const arrival: Arrival = {
       name,
       image,
       boot: this.#boot,
       begunAtMs: Date.now(),
       before: trusted.map(shortId),
-      ...(layers && {
-        config: layers.config,
-        layers: layers.digests.slice(layers.reused),
-        isPartial: layers.reused > 0,
-      }),
+      ...(layers && { config: layers.config, layers: chainIds.slice(layers.reused), isPartial: layers.reused > 0 }),
     };
     arrivals.add(arrival);
     const saved = save();
@@ -178,7 +175,7 @@ export class DurableImages {
         if (layers === undefined || !(await this.#removeDamaged())) throw error;
         return this.#fetchOrAdopt(arrival, fetch);
       });
-      const wasInterrupted = [image, ...(layers?.digests ?? [])].filter((key) => interrupted.delete(key)).length > 0;
+      const wasInterrupted = [image, ...chainIds].filter((key) => interrupted.delete(key)).length > 0;
       if (isNew(arrival, id) && (wasInterrupted || (await this.#suspectsSharing(id)).length > 0))
         this.#states.markSuspect(id);
       if (this.#states.isSuspect(id)) id = await this.#repairInTurn(arrival, id, fetch);

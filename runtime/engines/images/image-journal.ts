@@ -18,7 +18,7 @@ export interface Arrival {
   readonly before: readonly string[];
   /** For a load: the digest of its configuration, which most engines take as its id. */
   readonly config?: string;
-  /** For a load: the digests of the layers in its archive. */
+  /** For a load: the `chainIdsOf` the layers in its archive. */
   readonly layers?: readonly string[];
   /** The archive leaves out the lower layers. */
   readonly isPartial?: boolean;
@@ -27,8 +27,8 @@ export interface Arrival {
 export interface ImageJournal {
   readonly arrivals: Set<Arrival>;
   /**
-   * What interrupted arrivals may have left damaged in the engine: the digests of a load's layers, and the pod's name
-   * for a pulled image, whose layers are unknown.
+   * What interrupted arrivals may have left damaged in the engine: the chain ids of a load's layers, and the pod's
+   * name for a pulled image, whose layers are unknown.
    */
   readonly interrupted: Set<string>;
   /** Of the images that have arrived. Until then, an image's id is unknown. */

@@ -1,5 +1,7 @@
 // Loads that leave out the layers which the engine has from an earlier image.
 
+import { hash } from 'node:crypto';
+import { aborted } from 'node:util';
 import { bytesOf } from '../../../cluster/objects/records/images/stored-images.ts';
 import type { Build } from '../../../cluster/objects/records/images/stored-images.ts';
 import { messageOf } from '../shared/errors.ts';
@@ -12,6 +14,7 @@ export class PartialLoadFailed extends Error {}
 /** Calls `load` with the result of `countReusable`, once the loads have ended that would raise it much. */
 export type LoadInTurn = <T>(
   build: Build,
+  signal: AbortSignal,
   countReusable: () => Promise<number>,
   load: (reused: number) => Promise<T>,
 ) => Promise<T>;
@@ -19,13 +22,14 @@ export type LoadInTurn = <T>(
 /** Images on a new base often arrive together, and would each bring that base. */
 export function createLoadOrder(): LoadInTurn {
   const underWay = new Map<Promise<unknown>, Build>();
-  return (build, countReusable, load) => {
+  return (build, signal, countReusable, load) => {
     const earlier = [...underWay];
     async function start(): ReturnType<typeof load> {
       const reused = await countReusable();
       const useful = earlier.filter(([, other]) => isWorthAwaiting(other, build, reused));
       if (useful.length === 0) return load(reused);
-      await Promise.allSettled(useful.map(([ended]) => ended));
+      await Promise.race([Promise.allSettled(useful.map(([ended]) => ended)), aborted(signal, build)]);
+      signal.throwIfAborted();
       return load(await countReusable());
     }
     const ended: ReturnType<typeof load> = start().finally(() => underWay.delete(ended));
@@ -72,6 +76,11 @@ export async function checkedLoad(
     throw new PartialLoadFailed(messageOf(error), { cause: error });
   }
   throw new PartialLoadFailed('the engine lacks layers that were left out');
+}
+
+/** Names each layer together with those below it, as an engine stores it. */
+export function chainIdsOf(digests: readonly string[]): string[] {
+  return digests.map((_, index) => `sha256:${hash('sha256', digests.slice(0, index + 1).join())}`);
 }
 
 /** An engine knows a layer only on top of the same lower ones. */

@@ -194,7 +194,7 @@ export function podImages(own: DurableParts, dir: string, cluster?: ClusterImage
     // Until a node has a copy, the image may name layers that its sender never had, such as a private image's.
     const countReusable = async (): Promise<number> =>
       stored.copies.length > 0 ? durable.reusableLayers(build.config.digest, layerDigestsOf(build)) : 0;
-    return loadInTurn(build, countReusable, (reused) =>
+    return loadInTurn(build, signal, countReusable, (reused) =>
       loadAbove(reused).catch((error: unknown) => {
         if (error instanceof PartialLoadFailed && !signal.aborted) return loadAbove(0);
         throw error;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { chainIdsOf, createLoadOrder } from '../../../../runtime/engines/images/partial-loads.ts';
 import { DurableImages } from '../../../../runtime/engines/images/durable-images.ts';
 
 const idOf = (tag) => `sha256:${tag[0].repeat(64)}`;
@@ -127,8 +128,8 @@ async function afterPartialLoad(use) {
 }
 
 test("a load's new layers are in the journal before the engine gets them", () =>
-  afterPartialLoad(({ journal, layers: { lower, upper } }) => {
-    assert.equal(JSON.parse(journal).arrivals[0].layers, [lower, upper]);
+  afterPartialLoad(({ journal, layers: { base, lower, upper } }) => {
+    assert.equal(JSON.parse(journal).arrivals[0].layers, chainIdsOf([base, lower, upper]).slice(1));
   }));
 
 test('after an interrupted load, only an image with one of its layers is loaded whole and replaced', () =>
@@ -139,5 +140,23 @@ test('after an interrupted load, only an image with one of its layers is loaded 
     await load('d:1', [base, lower]);
     assert.equal(removed, ['d:1']);
   }));
+
+test('the same layer on another base leaves the interrupted one in doubt', () =>
+  afterPartialLoad(async ({ load, removed, layers: { base, lower, upper, other } }) => {
+    await load('c:1', [other, lower, upper]);
+    await load('b:1', [base, lower, upper]);
+    assert.equal(removed, ['b:1']);
+  }));
+
+test('a load that waits for another on the same base can be cancelled', async () => {
+  const inTurn = createLoadOrder();
+  const build = { layers: [{ digest: 'base', size: 100 }] };
+  const [first, second] = [new AbortController(), new AbortController()];
+  const noneReusable = () => Promise.resolve(0);
+  void inTurn(build, first.signal, noneReusable, () => new Promise(() => {}));
+  const waiting = inTurn(build, second.signal, noneReusable, () => assert.unreachable('it has not waited'));
+  second.abort(new Error('cancelled'));
+  assert.is(await waiting.catch(({ message }) => message), 'cancelled');
+});
 
 test.run();
