@@ -23,6 +23,8 @@ export interface Export {
   onRead(bytes: number): void;
   /** Is told why an attempt to export only the new layers has failed. */
   onFallback(reason: string): void;
+  /** Is told if the process can't exit yet, because Docker is being prepared for the next export. */
+  onLinger?(): void;
 }
 
 interface Survey {
@@ -41,6 +43,7 @@ const partialBytesMin = 8e6;
 const pushedShareMax = 1 / 4;
 /** The same share, compressed. */
 const receivedShareMax = 1 / 10;
+const lingerNoticeMs = 2_000;
 
 export async function exportFromDocker(wanted: Export): Promise<Source> {
   let failure: string | undefined;
@@ -64,7 +67,14 @@ export async function exportFromDocker(wanted: Export): Promise<Source> {
   if (!survey.isClassic) return whole;
   // This makes the next export quick. It runs beside the upload and the rollout, and only the process's exit waits.
   const taught = teachDigests(survey.engine, whole).catch(() => undefined);
-  return { ...whole, close: async () => void taught.then(whole.close).catch(() => undefined) };
+  async function close(): Promise<void> {
+    const notice = setTimeout(() => wanted.onLinger?.(), lingerNoticeMs);
+    void taught
+      .finally(() => clearTimeout(notice))
+      .then(whole.close)
+      .catch(() => undefined);
+  }
+  return { ...whole, close };
 }
 
 /** Null if only `docker save` is of use. */

@@ -40,6 +40,8 @@ export interface PartialExport {
 
 /** The manifests, the configurations and the layers take one each. The classic store tries three digests for a layer. */
 const pushesMax = 4;
+/** Enough for several gigabytes. The command's exit waits for it, and giving up only costs the next export time. */
+const teachingMsMax = 120_000;
 
 /** The source can't read the layers that are held. */
 export async function receiveNewLayers(job: PartialExport): Promise<Source> {
@@ -121,7 +123,8 @@ async function lackingBlobs(
  */
 export async function teachDigests(engine: LocalEngine, { images, read }: Source): Promise<void> {
   const registry = await openLoopbackRegistry();
-  const { repository, login, contents, tags, failed: signal } = registry;
+  const { repository, login, contents, tags } = registry;
+  const signal = AbortSignal.any([registry.failed, AbortSignal.timeout(teachingMsMax)]);
   const names = openTemporaryNames(engine, repository);
   function add(value: object): ImageBlob {
     const entry = entryOf(value);

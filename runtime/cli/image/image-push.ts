@@ -142,7 +142,7 @@ export async function pushUntagged(
   }
 }
 
-type ExportWatch = Pick<Export, 'onRead' | 'onFallback'>;
+type ExportWatch = Pick<Export, 'onRead' | 'onFallback' | 'onLinger'>;
 
 /** Docker's classic store sends nothing until it has written the whole export, so time passes without bytes. */
 async function showReading<T>(what: string, progress: Progress, read: (watch: ExportWatch) => Promise<T>): Promise<T> {
@@ -158,6 +158,7 @@ async function showReading<T>(what: string, progress: Progress, read: (watch: Ex
       if (hasBytes) tick(`reading ${what}: ${megabytes(bytes)}`);
     },
     onFallback: (reason) => progress.note(`exported all of ${what}, not only the new layers: ${reason}`),
+    onLinger: () => progress.note(`preparing Docker to export only the new layers of ${what} next time`),
   }).finally(() => clearInterval(timer));
 }
 
