@@ -169,8 +169,9 @@ function dockerQueryOn(node: Node | undefined): DockerQuery {
       return (await succeed(['docker', ...args], { timeoutMs: dockerTimeoutMs })).output.trim();
     } catch (error) {
       const { message } = error as Error;
-      if (error instanceof MissingProgram || /no such volume/i.test(message)) return '';
-      if (noDaemon.test(message) && !shouldHaveDaemon(node)) return '';
+      if (/no such volume/i.test(message)) return '';
+      const isAbsent = error instanceof MissingProgram || noDaemon.test(message);
+      if (isAbsent && !shouldHaveDaemon(node)) return '';
       failure = error as Error;
       return failure;
     }

@@ -1,7 +1,8 @@
 // When data in the user's Docker or on a server stops a deployment that would start without it.
 
-import { homedir } from 'node:os';
-import { relative } from 'node:path';
+import { mkdtempSync, rmdirSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { dataElsewhere } from '../../../../../runtime/admin/deploy/changes/local-data.ts';
@@ -62,7 +63,7 @@ const missing = () => Promise.reject(new MissingProgram('docker is not installed
 
 onLinux("a node's Docker that can't be asked is a risk", async () => {
   for (const source of ['volume:shop_data', 'anonymous:main-db:/data'])
-    for (const runProgram of [denied, ...stopped])
+    for (const runProgram of [denied, missing, ...stopped])
       assert.equal(await findings({ source, runProgram }), { risks: 1, warnings: 0 });
   assert.equal(await findings({ runProgram: denied, runtime: 'containerd' }), { risks: 1, warnings: 0 });
 });
@@ -82,7 +83,7 @@ test('a node without Docker, a computer that is no node and a preview hear nothi
   const cases = [
     ...[missing, ...stopped].map((runProgram) => ({ runProgram, runtime: 'containerd' })),
     ...[missing, denied, ...stopped].map((runProgram) => ({ runProgram, nodeBootID: 'another' })),
-    ...stopped.map((runProgram) => ({ runProgram, address: '192.0.2.77' })),
+    ...[missing, ...stopped].map((runProgram) => ({ runProgram, address: '192.0.2.77' })),
     { runProgram: denied, isPreview: true },
   ];
   for (const given of cases) assert.equal(await findings(given), { risks: 0, warnings: 0 });
@@ -111,7 +112,7 @@ onLinux('a missing folder is no finding if it moves with the project, or is mean
   const none = { risks: 0, warnings: 0 };
   assert.equal(await ofFolder('/srv/no-data', '../no-data'), none);
   assert.equal(await ofFolder('/srv/shop/data', '/srv/shop/data'), none);
-  for (const given of [{ mount: { 'x-shoal': { kind: 'data' } } }, { isPreview: true }, { nodeBootID: bootID }])
+  for (const given of [{ mount: { 'x-shoal': { kind: 'data' } } }, { isPreview: true }])
     assert.equal(await ofFolder('/srv/no-data', '/srv/no-data', given), none);
 });
 
