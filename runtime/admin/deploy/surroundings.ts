@@ -164,7 +164,7 @@ function sizesOf(claim: KubeObject): Pick<ExistingClaim, 'size' | 'canShrink'> {
   return { size: (compareQuantities(capacity, requested) ?? 0) < 0 ? capacity : requested };
 }
 
-function isFolder(path: string): boolean {
+export function isFolder(path: string): boolean {
   try {
     return statSync(path).isDirectory();
   } catch {

@@ -14,6 +14,7 @@ import { listIfAllowed } from '../preflight/preflight.ts';
 import { readReleases } from '../releases/release-store.ts';
 import { deployedUnits } from '../releases/releases.ts';
 import { claimsIn } from '../situation.ts';
+import { isFolder } from '../surroundings.ts';
 import { sourceAnnotation } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { isPlaceholder } from '../translate/folders.ts';
@@ -141,8 +142,9 @@ async function findingsOn({ metadata }: Manifest, search: Search): Promise<Findi
  * file was written. With `x-shoal` on a mount, the file itself asks for a volume.
  */
 async function mayBeOnServer(path: string, { directory, nodes = [], mounts, isPreview }: Origin): Promise<boolean> {
-  const isOnlyNode = nodes.length > 0 && nodes.every(isThisComputer);
-  if (isPreview === true || isOnlyNode || isBelow(path, directory)) return false;
+  // A container on the node has its boot ID but not its folders, so a missing folder proves nothing.
+  const isSeenEmpty = nodes.length > 0 && nodes.every(isThisComputer) && isFolder(path);
+  if (isPreview === true || isSeenEmpty || isBelow(path, directory)) return false;
   const all = await mounts?.().catch(() => undefined);
   if (all === undefined) return true;
   const own = all.filter(({ source = '' }) => {
