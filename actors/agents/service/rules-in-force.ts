@@ -82,9 +82,10 @@ function leadsTo(routes: readonly Route[], podIP: string): boolean {
   );
 }
 
-/** Whether a handover makes all of the route's new clients wait. It doesn't cover UDP, node ports or external IPs. */
-const isHeld = ({ handover, protocol, nodePort, externalAddresses = [] }: Route): boolean =>
+/** Whether a handover makes all of the route's new clients wait. It doesn't cover UDP, ranges, node ports or external IPs. */
+const isHeld = ({ handover, protocol, lastPort, nodePort, externalAddresses = [] }: Route): boolean =>
   handover !== undefined &&
   protocol === 'TCP' &&
+  lastPort === undefined &&
   nodePort === 0 &&
   !externalAddresses.some(({ isExternalIP }) => isExternalIP);
