@@ -9,6 +9,7 @@ import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
 import { isActive } from '../../../cluster/objects/kinds/pod-state.ts';
 import type { KubeObject, Pod, Service } from '../../../cluster/objects/types.ts';
 import { taskLabel } from '../../../cluster/objects/records/backups/volume-task.ts';
+import { suspendedKey } from '../../../cluster/objects/records/projects/servers.ts';
 import { writesDns } from '../../../cluster/objects/network/zone.ts';
 import { isClosingPolicy } from '../../../cluster/objects/network/closed-namespace.ts';
 import { usesKeptTransport } from '../../../cluster/objects/network/kept-connections.ts';
@@ -38,9 +39,6 @@ export interface NamespaceObjects {
   /** A copy's workloads that lose their node's network or ports, or the right to write to its folders. */
   readonly restricted: readonly string[];
 }
-
-/** In a copy: on a workload, the replicas that it had. As a DaemonSet's node selector or a pod's gate, it holds them. */
-export const suspendedKey = 'shoal.dev/suspended';
 
 /** On a namespace that a restore has created and not yet finished. It names the backup. */
 export const restoringAnnotation = 'shoal.dev/restoring';

@@ -4,6 +4,7 @@
 import { basename } from 'node:path';
 import { objectKey } from '../../../cluster/ids.ts';
 import { controllerOf, resources } from '../../../cluster/objects/objects.ts';
+import { suspendedKey } from '../../../cluster/objects/records/projects/servers.ts';
 import { localVolumeOf, selectedNodeAnnotation, storage } from '../../../cluster/objects/kinds/storage.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../cluster/objects/kinds/storage.ts';
 import type { KubeObject, Node } from '../../../cluster/objects/types.ts';
@@ -20,7 +21,6 @@ import {
   namespaceObjects,
   needsClaims,
   restoringAnnotation,
-  suspendedKey,
   withoutAddresses,
 } from './namespace-objects.ts';
 import type { RestoredObject } from './namespace-objects.ts';

@@ -10,8 +10,7 @@ import type { Watched } from './watching.ts';
 import { serviceLabel } from '../translate/context.ts';
 import type { Manifest } from '../translate/context.ts';
 import { withNotedLimits } from '../translate/process-limits.ts';
-import { shoalKey } from '../../../../cluster/objects/keys.ts';
-import { isDaemonSet, stoppedSelector, wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
+import { isDaemonSet, suspendedKey, wantsNoPods } from '../../../../cluster/objects/records/projects/servers.ts';
 import { numberAt } from '../../../../cluster/objects/fields.ts';
 import { isOnLostNode } from '../../../../cluster/objects/records/applications/outages.ts';
 
@@ -69,7 +68,7 @@ async function stopDaemonSet(client: Client, workload: Manifest | KubeObject): P
 }
 
 const selecting = (value: string | null): object => ({
-  spec: { template: { spec: { nodeSelector: { [stoppedSelector]: value } } } },
+  spec: { template: { spec: { nodeSelector: { [suspendedKey]: value } } } },
 });
 
 const isObserved = (workload: KubeObject | null): boolean =>
@@ -89,14 +88,14 @@ export async function startWorkload(client: Client, deployment: Deployment, hasN
   const limits = limited === deployment ? {} : { template: { metadata: limited.spec.template.metadata } };
   const spec = deployment.spec.replicas === 0 && !hasNoReplicas ? { replicas: Number(replicas), ...limits } : {};
   await client.patch(deployment, {
-    metadata: { annotations: { [stoppedReplicasAnnotation]: null, [shoalKey('suspended')]: null } },
+    metadata: { annotations: { [stoppedReplicasAnnotation]: null, [suspendedKey]: null } },
     spec,
   });
 }
 
 /** What it had before it was stopped, or restored as a copy. */
 export const stoppedReplicasOf = ({ metadata: { annotations } }: KubeObject): string | undefined =>
-  annotations?.[stoppedReplicasAnnotation] ?? annotations?.[shoalKey('suspended')];
+  annotations?.[stoppedReplicasAnnotation] ?? annotations?.[suspendedKey];
 
 /** Deletes a workload's finished pods, so that their replicas run again. */
 export async function deleteFinishedPods(client: Client, workload: Manifest | KubeObject): Promise<void> {
