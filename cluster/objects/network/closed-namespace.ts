@@ -19,6 +19,12 @@ export const isClosedBothWays = (namespace: KubeObject | null): boolean =>
 export const isClosed = (namespace: KubeObject | null): boolean =>
   isClosedBothWays(namespace) || namespace?.metadata.labels?.[closedLabel] === closedToIncoming;
 
+/**
+ * Selects the namespaces that aren't closed. An open project may not have been deployed since the upgrade, and then has
+ * recorded none of its networks, so every shared network admits it.
+ */
+export const notClosed = { key: closedLabel, operator: 'NotIn', values: [closedToIncoming, 'true'] } as const;
+
 /** Every closed namespace admits the pods of a namespace with this label, such as a monitor's. */
 export const reachesAllLabel = shoalKey('reaches-all');
 

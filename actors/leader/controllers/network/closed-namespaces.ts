@@ -10,12 +10,12 @@ import type { NetworkPolicy, PolicyPeer } from '../../../../cluster/objects/kind
 import { boundaryPeers } from '../../../../cluster/objects/network/boundary-peers.ts';
 import {
   admittedBy,
-  closedLabel,
   closingPolicyName,
   everyNamespace,
   isClosed,
   isClosedBothWays,
   isClosingPolicy,
+  notClosed,
   publishingPolicyName,
   reachesAll,
   reachesAllLabel,
@@ -155,8 +155,6 @@ function sharingSpec(home: KubeObject, policy: string): PolicySpec | null {
   // Two copies of one file both define the network, and stay apart.
   const roles = first.isExternal ? ['defined', 'external'] : ['external'];
   const onNetwork = { key: networkLabel(first.network), operator: 'In', values: roles } as const;
-  // A project that hasn't been deployed since the upgrade has recorded none of its networks.
-  const unrecorded = { key: closedLabel, operator: 'DoesNotExist' } as const;
   const matchLabels = { 'app.kubernetes.io/managed-by': 'shoal-deploy' };
   const services = members.map(({ service }) => service);
   return {
@@ -169,7 +167,7 @@ function sharingSpec(home: KubeObject, policy: string): PolicySpec | null {
       {
         from: [
           { namespaceSelector: { matchExpressions: [onNetwork] } },
-          { namespaceSelector: { matchExpressions: [unrecorded] }, podSelector: { matchLabels } },
+          { namespaceSelector: { matchExpressions: [notClosed] }, podSelector: { matchLabels } },
         ],
       },
     ],

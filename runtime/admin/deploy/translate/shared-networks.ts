@@ -1,6 +1,6 @@
 // The networks on which a service meets other projects: external ones, and those to which the file gives a name.
 
-import { closedLabel } from '../../../../cluster/objects/network/closed-namespace.ts';
+import { notClosed } from '../../../../cluster/objects/network/closed-namespace.ts';
 import { networkLabel } from '../../../../cluster/objects/network/shared-networks.ts';
 import type { NetworkMember } from '../../../../cluster/objects/network/shared-networks.ts';
 import { nameError } from '../../../../cluster/objects/values/names.ts';
@@ -30,9 +30,7 @@ export function joinersOf(context: ServiceContext): object[] {
       : { namespaceSelector: { matchLabels: { [networkLabel(network)]: 'external' } } },
   );
   if (!networks.some(({ isExternal }) => isExternal)) return recorded;
-  // A project that was never closed has recorded none of its networks, so it may be on any.
-  const unrecorded = othersWith({ key: closedLabel, operator: 'DoesNotExist' });
-  return [...recorded, { ...unrecorded, podSelector: { matchLabels: { [managedByLabel]: manager } } }];
+  return [...recorded, { ...othersWith(notClosed), podSelector: { matchLabels: { [managedByLabel]: manager } } }];
 }
 
 /** Docker's names can be longer than a label, and `a_b` is another network than `a-b`. */

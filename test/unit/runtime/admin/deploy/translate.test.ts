@@ -8,6 +8,7 @@ import { expand } from '../../../../../actors/agents/pod/env.ts';
 import { matchesSelector } from '../../../../../cluster/objects/selector.ts';
 import { nameError } from '../../../../../cluster/objects/values/names.ts';
 import { lossesOf } from '../../../../../runtime/admin/deploy/changes/losses.ts';
+import { unitsOfCopy } from '../../../../../runtime/admin/deploy/live/history.ts';
 import { objectName, selectorOf } from '../../../../../runtime/admin/deploy/translate/context.ts';
 import { secondsOf, unescaped } from '../../../../../runtime/admin/deploy/translate/project.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
@@ -156,6 +157,8 @@ test("a service on an external network admits other projects there, but not its 
     assert.equal([admits('p', own, 'app'), admits('p', own, 'db')], [true, false]);
   const others = [onBus('external'), onBus('defined'), {}, closed].map((labels) => admits('q', labels, 'db'));
   assert.equal(others, [true, true, true, false]);
+  const labelled = ['false', 'true'].map((value) => admits('q', { 'shoal.dev/closed': value }, 'db'));
+  assert.equal(labelled, [true, false], 'a project that is kept open may not have recorded its networks');
   assert.not.match(warnings.join(), 'also open');
   assert.is(besideDb(onNetworks('bus', 'back')).find('NetworkPolicy', 'app'), undefined);
 });
