@@ -18,7 +18,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
 import { manager } from '../deploy/translate/context.ts';
 import { shoalKey, withRestoredKeys } from '../../../cluster/objects/keys.ts';
-import { offHostNetwork, withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
+import { offHostNetwork, withNamespaceRenamed, withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
 import { isStoredRecord } from '../deploy/variables/stored.ts';
 import { copyBoundaryFor } from './copy-boundary.ts';
 
@@ -166,6 +166,8 @@ function asCopy(saved: KubeObject, source: string): KubeObject {
       return object.metadata.name === manager ? withAt(object, 'data.project', object.metadata.namespace) : object;
     case 'Service':
       return privateService(withoutAddresses(object));
+    case 'NetworkPolicy':
+      return withNamespaceRenamed(object, source, object.metadata.namespace ?? '');
     case 'RoleBinding': {
       const subjects = listAt(object, 'subjects').map((subject) =>
         textAt(subject, 'namespace') === source

@@ -9,6 +9,7 @@ import { hashOf, managedByLabel, manager, objectName } from '../translate/contex
 import type { Manifest } from '../translate/context.ts';
 import type { Unit } from '../translate/workload.ts';
 import { addressesTakenBy, apartFrom, namespaceOf } from '../translate/translate.ts';
+import { withNamespaceRenamed } from '../translate/copies.ts';
 import type { Original } from '../translate/copies.ts';
 
 export interface History {
@@ -118,7 +119,10 @@ export async function ownHistory(
 
 /** The original's units, moved into the copy's namespace, and without what would act on the original. */
 export function unitsOfCopy(units: readonly Unit[], namespace: string, original: Original): Unit[] {
-  const moved = (object: Manifest): Manifest => ({ ...object, metadata: { ...object.metadata, namespace } });
+  const moved = (object: Manifest): Manifest => ({
+    ...withNamespaceRenamed(object, object.metadata.namespace ?? namespace, namespace),
+    metadata: { ...object.metadata, namespace },
+  });
   return units.map((unit) =>
     apartFrom(original, { ...unit, workload: moved(unit.workload), network: unit.network.map(moved) }),
   );

@@ -1,6 +1,6 @@
 // What keeps the restored copy of a project from acting as its original, or writing to it.
 
-import { at, listAt, textAt, withAt, withoutAt } from '../../../../cluster/objects/fields.ts';
+import { at, fieldsOf, listAt, textAt, withAt, withoutAt } from '../../../../cluster/objects/fields.ts';
 
 /** The project that a copy was restored from. */
 export interface Original {
@@ -28,6 +28,24 @@ export function offHostNetwork<T extends object>(workload: T): T {
   return withEachInContainers(inner, 'ports', (port) => withoutAt(withoutAt(port, 'hostPort'), 'hostIP'));
 }
 
+const nameLabel = 'kubernetes.io/metadata.name';
+
+/** A NetworkPolicy that names its own namespace would, in a copy, take the copy's pods for strangers. */
+export function withNamespaceRenamed<T extends object>(policy: T, source: string, target: string): T {
+  if (at(policy, 'kind') !== 'NetworkPolicy') return policy;
+  const renamed = (name: unknown): unknown => (name === source ? target : name);
+  function inPeer(peer: object): object {
+    const path = 'namespaceSelector.matchLabels';
+    const labels = fieldsOf(at(peer, path));
+    const labelled = labels[nameLabel] === source ? withAt(peer, path, { ...labels, [nameLabel]: target }) : peer;
+    return withEach(labelled, 'namespaceSelector.matchExpressions', (each) =>
+      at(each, 'key') === nameLabel ? withEach(each, 'values', renamed) : each,
+    );
+  }
+  const incoming = withEach(policy, 'spec.ingress', (rule) => withEach(rule, 'from', inPeer));
+  return withEach(incoming, 'spec.egress', (rule) => withEach(rule, 'to', inPeer));
+}
+
 function podSpecPathOf(workload: object): string {
   if (at(workload, 'kind') === 'Pod') return 'spec';
   return at(workload, 'kind') === 'CronJob' ? 'spec.jobTemplate.spec.template.spec' : 'spec.template.spec';
@@ -35,15 +53,13 @@ function podSpecPathOf(workload: object): string {
 
 /** Changes each item of this list in all containers that have it. */
 function withEachInContainers<T extends object>(workload: T, list: string, change: (item: object) => object): T {
-  const changed = (container: object): object =>
-    at(container, list) === undefined
-      ? container
-      : withAt(container, list, (listAt(container, list) as object[]).map(change));
   let result = workload;
-  for (const key of ['initContainers', 'containers']) {
-    const path = `${podSpecPathOf(workload)}.${key}`;
-    if (at(workload, path) !== undefined)
-      result = withAt(result, path, (listAt(workload, path) as object[]).map(changed));
-  }
+  for (const key of ['initContainers', 'containers'])
+    result = withEach(result, `${podSpecPathOf(workload)}.${key}`, (container) => withEach(container, list, change));
   return result;
+}
+
+/** Changes each item of the list at this path, if there is one. */
+function withEach<T extends object>(object: T, path: string, change: (item: object) => unknown): T {
+  return at(object, path) === undefined ? object : withAt(object, path, (listAt(object, path) as object[]).map(change));
 }

@@ -118,6 +118,29 @@ test("a copy's pods stay off the host's network and ports, and only read the fol
   assert.equal(restricted.toSorted(), ['CronJob shop', 'Pod shop', 'StatefulSet shop']);
 });
 
+test("a copy's policies name the copy where they named the original", () => {
+  const key = 'kubernetes.io/metadata.name';
+  function specIn(namespace) {
+    const peers = [
+      { namespaceSelector: { matchExpressions: [{ key, operator: 'NotIn', values: [namespace, 'other'] }] } },
+      { namespaceSelector: { matchLabels: { [key]: namespace, team: 'default' } } },
+      { namespaceSelector: { matchExpressions: [{ key: 'team', operator: 'In', values: ['default'] }] } },
+      { podSelector: {} },
+    ];
+    const rules = { ingress: [{ from: peers }, {}], egress: [{ to: peers }] };
+    return { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ...rules };
+  }
+  const world = createWorld();
+  createAll(world, [
+    object('v1', 'Namespace', { metadata: { name: 'default' } }),
+    object('networking.k8s.io/v1', 'NetworkPolicy', { spec: specIn('default') }),
+  ]);
+  for (const target of ['default', 'copy']) {
+    const { objects } = namespaceObjects(world.state, 'default', target);
+    assert.equal(objects.find(({ saved: { metadata } }) => metadata.name === 'shop').object.spec, specIn(target));
+  }
+});
+
 test("a Service comes back with its own transport, but not with Shoal's, which the other cluster may lack", () => {
   const world = createWorld();
   const services = Object.entries({ kept: keptTransport.reference, own: 'own@file' }).map(([name, transport]) =>

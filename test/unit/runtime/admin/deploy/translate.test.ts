@@ -163,6 +163,17 @@ test("a service on an external network admits other projects there, but not its 
   assert.is(besideDb(onNetworks('bus', 'back')).find('NetworkPolicy', 'app'), undefined);
 });
 
+test("in a copy's releases, a policy tells the copy from other projects, as it did the original", () => {
+  const units = unitsOfCopy(besideDb(onNetworks('bus')).plan.units, 'copy', { namespace: 'p', addresses: [] });
+  const { spec } = units[0].network.find(({ kind }) => kind === 'NetworkPolicy');
+  const own = { 'kubernetes.io/metadata.name': 'copy', 'network.shoal.dev/bus': 'external' };
+  const selectors = spec.ingress[0].from.flatMap(({ namespaceSelector }) => namespaceSelector ?? []);
+  assert.equal(
+    selectors.map((selector) => matchesSelector(selector, own)),
+    [false, false],
+  );
+});
+
 test('it takes consent to isolate a service that an older release left open on an external network', () => {
   const { plan } = besideDb(onNetworks('bus'));
   const all = objectsOf(plan);
