@@ -18,7 +18,7 @@ import type { State } from '../../../cluster/state/state.ts';
 import { restoredPod } from '../../../cluster/backup/restored-pods.ts';
 import { manager } from '../deploy/translate/context.ts';
 import { shoalKey, withRestoredKeys } from '../../../cluster/objects/keys.ts';
-import { offHostNetwork, withNamespaceRenamed, withReadOnlyNodeFolders } from '../deploy/translate/copies.ts';
+import { apartOnNode, withNamespaceRenamed } from '../deploy/translate/copies.ts';
 import { isStoredRecord } from '../deploy/variables/stored.ts';
 import { copyBoundaryFor } from './copy-boundary.ts';
 
@@ -140,8 +140,7 @@ function renewed(state: State, saved: KubeObject, namespace: string): KubeObject
   return withoutKeys(withoutUid, 'spec.template.metadata.labels', /controller-uid$/);
 }
 
-const offNode = (object: KubeObject): KubeObject =>
-  isWorkload(object) ? offHostNetwork(withReadOnlyNodeFolders(object)) : object;
+const offNode = (object: KubeObject): KubeObject => (isWorkload(object) ? apartOnNode(object) : object);
 
 function asCopy(saved: KubeObject, source: string): KubeObject {
   const object = offNode(saved);

@@ -13,6 +13,7 @@ import { findIn, kinds, serviceOf, workloadsIn } from './live/installed.ts';
 import type { Manifest } from './translate/context.ts';
 import { claimsNamedBy, dataMountsOf, notesOf } from './translate/deployed.ts';
 import type { DataMount } from './translate/deployed.ts';
+import type { Original } from './translate/copies.ts';
 import type { Plan } from './translate/translate.ts';
 import type { Unit } from './translate/workload.ts';
 import { runsIn } from './translate/workload.ts';
@@ -36,6 +37,8 @@ export interface Situation {
   readonly unchanged?: readonly Manifest[] | undefined;
   readonly inContainers: readonly ContainerPath[];
   readonly prune: boolean;
+  /** Set for a restored copy. */
+  readonly original?: Original | undefined;
   /** The cluster's feature level. */
   readonly level: number;
   readonly sizeLimits?: SizeLimits | undefined;

@@ -19,7 +19,7 @@ export interface HostNetworkCheck {
   readonly facts: Pick<ClusterFacts, 'installed' | 'nodes' | 'hasPublicNode'>;
 }
 
-const isOnHost = (workload: unknown): boolean => at(workload, 'spec.template.spec.hostNetwork') === true;
+export const isOnHost = (workload: unknown): boolean => at(workload, 'spec.template.spec.hostNetwork') === true;
 
 /** The command of `compose run` isn't deployed, and a hook has no `x-shoal` of its own, so neither is checked. */
 export function hostNetworkFindings(

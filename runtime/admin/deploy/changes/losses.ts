@@ -4,6 +4,7 @@ import { hostsOf } from '../../../../cluster/objects/network/ingress.ts';
 import type { KubeObject } from '../../../../cluster/objects/types.ts';
 import { findIn, isOurs, serviceOf, workloadsIn } from '../live/installed.ts';
 import { guardLosses, newLabelDomains } from './exposures.ts';
+import { isOnHost } from './host-network.ts';
 import { supersededIn } from './leftovers.ts';
 import type { Situation } from '../situation.ts';
 import { runsIn } from '../translate/workload.ts';
@@ -15,8 +16,9 @@ export function lossesOf({
   installed,
   inFile,
   prune,
+  original,
   before: deployed,
-}: Pick<Situation, 'before' | 'plan' | 'installed' | 'inFile' | 'prune'>): string[] {
+}: Pick<Situation, 'before' | 'plan' | 'installed' | 'inFile' | 'prune' | 'original'>): string[] {
   const isPlanned = (object: KubeObject): boolean => plan.units.some((unit) => runsIn(unit, serviceOf(object)));
   const hasLeft = (object: KubeObject): boolean => !isPlanned(object) && !inFile.includes(serviceOf(object) ?? '');
   const isRemoved = (object: KubeObject): boolean =>
@@ -32,8 +34,13 @@ export function lossesOf({
   ];
   const pruned = workloadsIn(installed).filter((each) => prune && hasLeft(each));
   const isolated = plan.units.filter((unit) => isNewlyIsolated(unit, deployed, installed));
+  // Release 0.11.0 left a copy on the host's network.
+  const offHost = plan.units.filter(
+    ({ workload }) => original?.isGone === false && isOnHost(findIn(installed, workload)),
+  );
   return [
     ...ofSites,
+    ...new Set(offHost.map(({ name }) => `${name} would leave the host's network, since this is a restored copy`)),
     ...new Set(pruned.map((each) => serviceLoss(serviceOf(each) ?? ''))),
     ...new Set(isolated.map(({ name }) => clientLoss(name))),
   ];

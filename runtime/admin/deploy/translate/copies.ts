@@ -11,8 +11,11 @@ export interface Original {
   readonly isGone?: boolean;
 }
 
+/** The workload, without what it would share with the original's on a node. */
+export const apartOnNode = <T extends object>(workload: T): T => offHostNetwork(withReadOnlyNodeFolders(workload));
+
 /** A backup holds neither a node's folders nor an export that a pod names itself, so a copy shares them with the original. */
-export function withReadOnlyNodeFolders<T extends object>(workload: T): T {
+function withReadOnlyNodeFolders<T extends object>(workload: T): T {
   const folders = listAt(workload, `${podSpecPathOf(workload)}.volumes`)
     .filter((volume) => at(volume, 'hostPath') ?? at(volume, 'nfs'))
     .map((volume) => textAt(volume, 'name'));
@@ -22,7 +25,7 @@ export function withReadOnlyNodeFolders<T extends object>(workload: T): T {
 }
 
 /** No NetworkPolicy holds on the host's network, and a node's ports are the original's addresses. */
-export function offHostNetwork<T extends object>(workload: T): T {
+function offHostNetwork<T extends object>(workload: T): T {
   const path = `${podSpecPathOf(workload)}.hostNetwork`;
   const inner = at(workload, path) === true ? withoutAt(workload, path) : workload;
   return withEachInContainers(inner, 'ports', (port) => withoutAt(withoutAt(port, 'hostPort'), 'hostIP'));

@@ -16,7 +16,7 @@ import { labelRoutesOf } from './label-routes.ts';
 import { withClaims } from './volumes.ts';
 import { unitsOf } from './workload.ts';
 import type { Unit } from './workload.ts';
-import { withReadOnlyNodeFolders } from './copies.ts';
+import { apartOnNode } from './copies.ts';
 import type { Original } from './copies.ts';
 import { cronJobsOf } from './schedules.ts';
 import { withoutNodeSecrets } from './node-files.ts';
@@ -98,7 +98,7 @@ export function translate(file: Project, surroundings: Surroundings): Translatio
   if (original?.isGone === false)
     findingsAt('').warn(
       'name',
-      `this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, and only reads the nodes' folders`,
+      `this is a restored copy of ${original.namespace}, so it gets none of that project's domains and ports, stays off the host's network, and only reads the nodes' folders`,
     );
   const units = withHooksTied(project, withGuests(project, apart, findingsAt('services'))).map((unit) =>
       apartFrom(original, {
@@ -163,7 +163,7 @@ export function apartFrom(original: Original | undefined, unit: Unit): Unit {
     (object) => !addressesTakenBy(object).some((each) => original.addresses.includes(each)),
   );
   const paths = unit.paths?.filter(({ host }) => !original.addresses.includes(domainAddress(host)));
-  return { ...unit, network, workload: withReadOnlyNodeFolders(unit.workload), ...(paths && { paths }) };
+  return { ...unit, network, workload: apartOnNode(unit.workload), ...(paths && { paths }) };
 }
 
 function checkSpelling(names: readonly string[], findings: Findings): void {

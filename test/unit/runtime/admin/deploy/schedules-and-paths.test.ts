@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pageHostsOf } from '../../../../../cluster/objects/network/site.ts';
 import { isPublic } from '../../../../../runtime/admin/deploy/rollout/entrances.ts';
-import { withReadOnlyNodeFolders } from '../../../../../runtime/admin/deploy/translate/copies.ts';
+import { apartOnNode } from '../../../../../runtime/admin/deploy/translate/copies.ts';
 import { objectsOf, translate } from '../../../../../runtime/admin/deploy/translate/translate.ts';
 import { routesOf } from '../../../../../cluster/objects/network/ingress.ts';
 
@@ -71,7 +71,7 @@ test('a wrong schedule is refused by its key', () => {
 
 test("a restored copy's schedule only reads the nodes' folders", () => {
   const spec = { volumes: [{ name: 'a', hostPath: { path: '/a' } }], containers: [{ volumeMounts: [{ name: 'a' }] }] };
-  const copy = withReadOnlyNodeFolders({ kind: 'CronJob', spec: { jobTemplate: { spec: { template: { spec } } } } });
+  const copy = apartOnNode({ kind: 'CronJob', spec: { jobTemplate: { spec: { template: { spec } } } } });
   assert.is(copy.spec.jobTemplate.spec.template.spec.containers[0].volumeMounts[0].readOnly, true);
 });
 

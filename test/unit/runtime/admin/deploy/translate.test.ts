@@ -184,6 +184,26 @@ test('it takes consent to isolate a service that an older release left open on a
   assert.equal([losses([], []), losses(all, older), losses(open, plan.units)], [[], [], []]);
 });
 
+test("a copy's service stays off the host's network while the original exists, and is reached at its ports", () => {
+  const app = { network_mode: 'host', expose: ['9000'], 'x-shoal': { domain: 'copy.example.com' } };
+  const original = { namespace: 'shop', addresses: [], isGone: false };
+  const { refusals, pod, container, find } = alone(app, {}, { original });
+  assert.equal([refusals, pod('app').hostNetwork], [[], undefined]);
+  const [{ targetPort }] = find('Service', 'app-ingress').spec.ports;
+  assert.equal(container('app').ports, [{ name: targetPort, containerPort: 9000, protocol: 'TCP' }]);
+  const [released] = unitsOfCopy(alone(app).plan.units, 'copy', original);
+  assert.is(released.workload.spec.template.spec.hostNetwork, undefined);
+  assert.is(alone(app, {}, { original: { ...original, isGone: true } }).pod('app').hostNetwork, true);
+});
+
+test("it takes consent to take a service of an older release's copy off the host's network", () => {
+  const original = { namespace: 'shop', addresses: [], isGone: false };
+  const [older, plan] = [{}, { original }].map((changes) => alone({ network_mode: 'host' }, {}, changes).plan);
+  const losses = (live, more) => lossesOf({ plan, installed: objectsOf(live), before: [], inFile: ['app'], ...more });
+  assert.match(losses(older, { original }).join(), /^app would leave the host's network/);
+  assert.equal([losses(plan, { original }), losses(older)], [[], []]);
+});
+
 test('a volume needs no SELinux label', () => {
   assert.is(findingsOf({ volumes: [bind('/shop/missing', { bind: { selinux: 'z' } })] }), '');
 });
