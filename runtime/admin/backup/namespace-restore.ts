@@ -17,12 +17,7 @@ import { removeNewerSchedules } from './newer-schedules.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import type { GroupRequest, RestoreRequest } from '../../../cluster/state/volumes/volume-listing.ts';
 import { boundVolumeOf, substituteAmong } from '../../../cluster/state/backups/volume-tasks.ts';
-import {
-  namespaceObjects,
-  needsClaims,
-  restoringAnnotation,
-  withoutAddresses,
-} from './namespace-objects.ts';
+import { namespaceObjects, needsClaims, restoringAnnotation, withoutAddresses } from './namespace-objects.ts';
 import type { RestoredObject } from './namespace-objects.ts';
 import type { OpenedBackup } from './open.ts';
 import { isForeign, ownAnnotations } from '../../../cluster/backup/restored-claims.ts';

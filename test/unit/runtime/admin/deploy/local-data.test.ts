@@ -116,11 +116,14 @@ onLinux('a missing folder is no finding if it moves with the project, or is mean
     assert.equal(await ofFolder('/srv/no-data', '/srv/no-data', given), none);
 });
 
-onLinux("on the only node, a folder must be seen to be empty, since a container there can't see the host's", async () => {
-  const path = mkdtempSync(join(tmpdir(), 'shoal-empty-'));
-  const whileThere = await ofFolder(path, path, { nodeBootID: bootID }).finally(() => rmdirSync(path));
-  assert.equal(whileThere, { risks: 0, warnings: 0 });
-  assert.equal(await ofFolder(path, path, { nodeBootID: bootID }), { risks: 1, warnings: 0 });
-});
+onLinux(
+  "on the only node, a folder must be seen to be empty, since a container there can't see the host's",
+  async () => {
+    const path = mkdtempSync(join(tmpdir(), 'shoal-empty-'));
+    const whileThere = await ofFolder(path, path, { nodeBootID: bootID }).finally(() => rmdirSync(path));
+    assert.equal(whileThere, { risks: 0, warnings: 0 });
+    assert.equal(await ofFolder(path, path, { nodeBootID: bootID }), { risks: 1, warnings: 0 });
+  },
+);
 
 test.run();
