@@ -49,10 +49,10 @@ interface Search extends Origin {
   readonly docker: DockerQuery;
 }
 
-/** Resolves with the output, which is empty if there is no such volume or no Docker. An error says why Docker can't tell. */
+/** Resolves with the output, which is empty if there is no Docker. An error says why Docker can't tell. */
 type DockerQuery = (...args: string[]) => Promise<string | Error>;
 
-const nameAndProject = '--format={{.Name}} {{index .Labels "com.docker.compose.project"}}';
+const nameAndProject = '--format={{.Name}} {{.Label "com.docker.compose.project"}}';
 const serviceName = '--format={{.Label "com.docker.compose.service"}}';
 
 /** Even a busy Docker answers these within seconds. */
@@ -122,11 +122,14 @@ async function findingsOn({ metadata }: Manifest, search: Search): Promise<Findi
       twin === undefined
         ? []
         : [risk(`${starts}: the project ${twin} has the volume ${name}, and projects can't share one`)];
-    const answer = await docker('volume', 'inspect', nameAndProject, '--', name);
+    const answer = await docker('volume', 'ls', nameAndProject, `--filter=name=${name}`);
     if (answer instanceof Error) return [...shared, ...notChecked(answer)];
-    if (answer === '') return shared;
+    // The filter also matches longer names.
+    const lines = answer.split('\n').map((line) => line.split(' '));
+    const [found, owner] = lines.find(([each]) => each === name) ?? [];
+    if (found === undefined) return shared;
     const text = `${starts}, without the data of your Docker's volume ${name}; ${advice}`;
-    return [...shared, { isRisk: isDockersDataReal && answer.split(' ')[1] === project, text }];
+    return [...shared, { isRisk: isDockersDataReal && owner === project, text }];
   }
   const [service = '', target] = name.split(/:(.*)/);
   const filters = [`--filter=label=com.docker.compose.project=${project}`, `--filter=volume=${target}`];
@@ -171,7 +174,6 @@ function dockerQueryOn(node: Node | undefined): DockerQuery {
       return (await succeed(['docker', ...args], { timeoutMs: dockerTimeoutMs })).output.trim();
     } catch (error) {
       const { message } = error as Error;
-      if (/no such volume/i.test(message)) return '';
       const isAbsent = error instanceof MissingProgram || noDaemon.test(message);
       if (isAbsent && !shouldHaveDaemon(node)) return '';
       failure = error as Error;

@@ -26,8 +26,8 @@ const failing = (errors) => async () => ({ code: 1, output: '', errors, timedOut
 /** Counts the risks and the warnings. `owner` is the project of Docker's volume, or null if there is none. */
 async function findings({ source = 'volume:shop_data', owner = 'shop', nodeBootID = bootID, ...more }) {
   async function working(command) {
-    if (owner === null) return failing('Error response from daemon: get shop_data: no such volume')();
-    const output = command.join(' ').includes('.Labels') ? `shop_data ${owner}` : 'main_db\ncache\nmain_db';
+    const volumes = `old_shop_data shop\n${owner === null ? '' : `shop_data ${owner}\n`}shop_data2 shop`;
+    const output = command.includes('volume') ? volumes : 'main_db\ncache\nmain_db';
     return { code: 0, output, errors: '', timedOut: false };
   }
   const { runProgram = working, runtime, address, claims = [claimOf(source)], ...origin } = more;
