@@ -118,7 +118,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     return made;
   };
   const letIn = async ({ peer, flags }: NewPeer, through = cluster.peer(1)): Promise<void> =>
-    peer.run([...await doorTo(through), ...flags]);
+    peer.run([...await doorTo(through, false, options.command), ...flags]);
   const cluster: Cluster = {
     dir, peers,
     peer: (n) => peers[n - 1] ?? raise(`there is no peer ${n}`),
@@ -247,8 +247,11 @@ async function newPeer(
 }
 
 /** The words that join a cluster through one of its peers. */
-async function doorTo({ listen, kubeconfig }: TestPeer, asWorker = false): Promise<string[]> {
-  return ['join', listen, '--token', await makeToken(openClient({ kubeconfig }), tokenMs, asWorker)];
+async function doorTo({ listen, kubeconfig }: TestPeer, asWorker = false, launcher?: string): Promise<string[]> {
+  if (launcher === undefined) return ['join', listen, '--token', await makeToken(openClient({ kubeconfig }), tokenMs, asWorker)];
+  // This release's client refuses to change a cluster that is much older.
+  const { code, stdout, stderr } = await command(launcher, ['token', 'create', '--kubeconfig', kubeconfig, ...asWorker ? ['--worker'] : []]);
+  return ['join', listen, '--token', code === 0 ? stdout.trim() : raise(stderr)];
 }
 
 async function flagsOf(
