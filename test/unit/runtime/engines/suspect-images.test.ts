@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { leasesOutside } from '../../../../runtime/engines/images/abandoned-leases.ts';
 import { chainIdsOf, createLoadOrder } from '../../../../runtime/engines/images/partial-loads.ts';
 import { DurableImages } from '../../../../runtime/engines/images/durable-images.ts';
 
@@ -157,6 +158,18 @@ test('a load that waits for another on the same base can be cancelled', async ()
   const waiting = inTurn(build, second.signal, noneReusable, () => assert.unreachable('it has not waited'));
   second.abort(new Error('cancelled'));
   assert.is(await waiting.catch(({ message }) => message), 'cancelled');
+});
+
+test("a lease is abandoned if it is from before containerd's start, even within that second, or from the future", () => {
+  const label = 'containerd.io/gc.expire=2027-01-11T06:51:30Z';
+  const listing = `ID             CREATED AT           LABELS
+92200179-sTgs  2027-01-10T06:51:30Z ${label}
+953672731-ra27 2027-01-10T06:51:30Z ${label}
+1-late         2027-01-10T07:00:00Z ${label}
+2-more         2027-01-10T06:00:00Z ${label},owner=me
+owners         2027-01-10T06:00:00Z ${label} `;
+  const [startedMs, nowMs] = ['06:51:30.914', '06:52:00'].map((time) => Date.parse(`2027-01-10T${time}Z`));
+  assert.equal(leasesOutside(listing, startedMs, nowMs), ['92200179-sTgs', '1-late']);
 });
 
 test.run();
