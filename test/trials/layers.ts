@@ -82,7 +82,9 @@ async function deployChange(title) {
   const startMs = performance.now();
   console.log(`\n── ${title}\n${await type(...shoalCommand, 'deploy')}`);
   const seconds = (performance.now() - startMs) / 1_000;
-  const pods = (await member.kubectl('-n', 'site', 'get', 'pods', '-o', 'name')).split('\n');
+  // A deployment waits until the old pods have ended, but not until their objects are gone.
+  const unended = '--field-selector=status.phase!=Succeeded,status.phase!=Failed';
+  const pods = (await member.kubectl('-n', 'site', 'get', 'pods', unended, '-o', 'name')).split('\n');
   assert.is(pods.length, nodes.length + 1);
   for (const pod of pods) {
     const files = await member.kubectl('-n', 'site', 'exec', pod, '--', 'sh', '-c', 'cat /page /base/0 | md5sum');
