@@ -21,6 +21,12 @@ export const dataJournalAnnotation = shoalKey('data-journal');
 /** On a claim. With `true`, its size is no limit, and its volume grows before it is full. */
 export const autoGrowAnnotation = shoalKey('auto-grow');
 
+/**
+ * On the temporary claim through which a move or a restore fills a volume. The copy is synced as a whole, so syncing or
+ * journaling each write would only slow it. The claim that gets the volume doesn't inherit these.
+ */
+export const fillingAnnotations = { [writeThroughAnnotation]: 'never', [dataJournalAnnotation]: 'false' } as const;
+
 const writeThroughSettings = ['auto', 'always', 'never'] as const;
 export type WriteThroughSetting = (typeof writeThroughSettings)[number];
 

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { volumeRecords } from '../../../cluster/objects/records/volumes/replicated-volume.ts';
 import { get, list } from '../../../cluster/state/query.ts';
 import { allTasks, isNodeReady, moveTargetClaim } from '../../../cluster/state/backups/volume-tasks.ts';
 import { fileTools, repository, snapshot, tasks, template } from './file-tools.ts';
@@ -78,6 +79,25 @@ test('a claim is restored although every node has a taint', () => {
   accepted(scene.restore({ claim: 'default/copy', inPlace: false }), 200);
   const isFilled = (name) => scene.tools.filled.has(scene.claim(name).spec.volumeName);
   scene.until('both restores', () => ['data-db-0', 'copy'].every(isFilled), 60_000);
+});
+
+test('a large restore fills its volume without the journal, which the pods then get back', () => {
+  for (const [bytes, skipsJournal] of [
+    [2 ** 20, true],
+    [4_096, false],
+  ]) {
+    const scene = withDatabases({ className: 'replicated', isPinned: false });
+    const old = scene.claim().spec.volumeName;
+    const attachment = () =>
+      list(scene.state(), volumeRecords).find(({ metadata }) => metadata.name !== old)?.attachment;
+    accepted(scene.restore({ snapshot: { ...snapshot, bytes } }), 200);
+    scene.until('the mount of the new volume', attachment, 60_000);
+    const filling = attachment();
+    assert.is(filling.skipsDataJournal === true, skipsJournal);
+    assert.is(filling.writeMode, skipsJournal ? 'flush' : 'undecided');
+    scene.until("the pod's mount", () => (attachment()?.id ?? filling.id) !== filling.id, 60_000);
+    assert.equal([attachment().skipsDataJournal === true, attachment().writeMode], [false, 'undecided']);
+  }
 });
 
 test('a throw ends only the work on its task', () => {

@@ -30,7 +30,7 @@ import { separateSteps, writeOne } from '../steps.ts';
 import { createHelperPod, helperPodOf, removeHelperPod } from './helper-pod.ts';
 import { awaitIrreplaceablePod, fail, swapVolumes } from './swap.ts';
 import { withConfinedMark } from '../../../../cluster/api/admission/confinement.ts';
-import { dataJournalAnnotation, writeThroughAnnotation } from '../../../../cluster/objects/kinds/replicated-class.ts';
+import { fillingAnnotations } from '../../../../cluster/objects/kinds/replicated-class.ts';
 
 export function advanceMove(state: State, task: MoveTask, context: ReconcileContext): Reconciliation {
   const { refusal, nowWallMs } = context,
@@ -78,13 +78,7 @@ function newTarget(state: State, task: MoveTask, { newUid, nowWallMs }: Reconcil
   const metadata = {
     ...moveTargetOf(task),
     labels: { [taskLabel]: 'move' },
-    // The copy is synced as a whole, so syncing or journaling each write would only slow it. The moved claim doesn't
-    // inherit this.
-    annotations: {
-      [selectedNodeAnnotation]: task.node ?? '',
-      [writeThroughAnnotation]: 'never',
-      [dataJournalAnnotation]: 'false',
-    },
+    annotations: { [selectedNodeAnnotation]: task.node ?? '', ...fillingAnnotations },
   };
   const spec = {
     storageClassName: task.className,

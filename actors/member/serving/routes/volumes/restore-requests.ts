@@ -8,6 +8,7 @@ import { createOp, newborn } from '../../../../../cluster/objects/objects.ts';
 import type { Birth } from '../../../../../cluster/objects/objects.ts';
 import { compareQuantities } from '../../../../../cluster/objects/quantity.ts';
 import {
+  fillingAnnotations,
   heldSize,
   isReplicatedVolume,
   replicatedProvisioner,
@@ -94,6 +95,12 @@ function obstacleOf(state: State, claim: PersistentVolumeClaim): Problem | null 
   return null;
 }
 
+/**
+ * A smaller snapshot may be a database's empty folder. Its first start needs the data journal, and gets it only if no
+ * earlier mount has gone without.
+ */
+const bulkBytesMin = 2 ** 20;
+
 function planReplace(
   state: State,
   claim: PersistentVolumeClaim,
@@ -123,6 +130,7 @@ function planReplace(
   const home = volume === null ? annotations?.[selectedNodeAnnotation] : localVolumeOf(volume)?.node;
   const readyHome = home && unreadyNode(state, home) ? substituteAmong(serversIn(state)) : home;
   const node = request.snapshot?.copy?.node ?? readyHome;
+  const isBulk = (request.snapshot?.bytes ?? 0) >= bulkBytesMin;
   const target = newClaim(
     state,
     {
@@ -131,7 +139,7 @@ function planReplace(
       size: task.size,
       accessModes: claim.spec.accessModes ?? [],
       labels: { [taskLabel]: 'replace' },
-      annotations: node ? { [selectedNodeAnnotation]: node } : {},
+      annotations: { ...(node && { [selectedNodeAnnotation]: node }), ...(isBulk && fillingAnnotations) },
     },
     birth(),
   );
