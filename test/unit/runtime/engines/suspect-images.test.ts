@@ -165,6 +165,7 @@ test("a lease is abandoned if it is from before containerd's start, even within 
   const listing = `ID             CREATED AT           LABELS
 92200179-sTgs  2027-01-10T06:51:30Z ${label}
 953672731-ra27 2027-01-10T06:51:30Z ${label}
+995000000-just 2027-01-10T06:52:00Z ${label}
 1-late         2027-01-10T07:00:00Z ${label}
 2-more         2027-01-10T06:00:00Z ${label},owner=me
 owners         2027-01-10T06:00:00Z ${label} `;
