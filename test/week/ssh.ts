@@ -1,6 +1,6 @@
 // A stand-in for ssh. It recognises the scripts of the chores, and does to a simulated machine what they would do.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, ReadStream, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { thisRelease } from '../../cluster/release.ts';
@@ -130,7 +130,8 @@ export function createSsh(cluster, { dir, sleep, faultsAt, expectLate, runShoal 
   }
 
   async function run(machine, script, { input = [] } = {}) {
-    const given = await text(input);
+    // While one machine waits, simulated time passes, so the speed of a real read would decide when another goes on.
+    const given = input instanceof ReadStream ? readFileSync(input.destroy().path, 'utf8') : await text(input);
     await sleep(10);
     if (!isOn(machine)) throw new ConnectionLost('the connection was lost');
     if (script.includes('say kernel')) return survey(machine);

@@ -32,7 +32,7 @@ export async function installPackages(machine: Connection, { packages }: Plan, r
 
 export async function installRelease(machine: Connection, { release }: Plan, report: Report): Promise<void> {
   if (release === null) return;
-  const contents = await openRelease(release);
+  const contents = openRelease(release);
   report(`installing ${contents.sha256 === null ? `a copy of ${release.path}` : basename(release.path)}`);
   const script = locked(installScript(release.format, contents.sha256));
   await withReminders(report, machine.run(script, { input: contents.read() }));

@@ -1,10 +1,9 @@
 // Finds the release files that `shoal add` can send to a machine.
 
 import { spawn, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { thisRelease } from '../../../cluster/release.ts';
 import { hostArchitecture } from '../../host/architecture.ts';
 import { readTextFile } from '../../host/text-file.ts';
@@ -90,19 +89,18 @@ export interface Contents {
   read(): AsyncIterable<Uint8Array>;
 }
 
-/** Rejects if a SHA256SUMS beside the file disagrees with it. */
-export async function openRelease({ path, arch, checkout }: ReleaseFile): Promise<Contents> {
+/** Throws if a SHA256SUMS beside the file disagrees with it. */
+export function openRelease({ path, arch, checkout }: ReleaseFile): Contents {
   if (checkout !== undefined && !existsSync(path)) build(checkout, arch);
   if (statSync(path).isDirectory()) {
     const pack = () =>
       spawn('tar', ['-C', dirname(path), '-czf', '-', basename(path)], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout;
     return { sha256: null, read: pack };
   }
-  const hash = createHash('sha256'),
-    sums = join(dirname(path), 'SHA256SUMS');
-  await pipeline(createReadStream(path), hash);
-  const sha256 = hash.digest('hex'),
-    lines = existsSync(sums) ? readTextFile(sums).matchAll(/^([\da-f]{64}) [ *](.+?)\s*$/gim) : [];
+  // Read synchronously, so that installations that run side by side begin in the same order in every simulation.
+  const sha256 = hash('sha256', readFileSync(path));
+  const sums = join(dirname(path), 'SHA256SUMS');
+  const lines = existsSync(sums) ? readTextFile(sums).matchAll(/^([\da-f]{64}) [ *](.+?)\s*$/gim) : [];
   const listed = [...lines].find(([, , name]) => name === basename(path))?.[1]?.toLowerCase();
   if (listed !== undefined && listed !== sha256)
     throw new Error(`${path} does not match its checksum in ${sums}; build or copy it again`);
