@@ -11,7 +11,7 @@ import { extract } from 'tar-stream';
 import { imageStoreLimits } from '../../../cluster/limits/image-store.ts';
 import { at, fieldsOf, listAt, textAt, textsAt } from '../../../cluster/objects/fields.ts';
 import { dockerHub, registryOf } from '../../../cluster/objects/kinds/docker-config.ts';
-import { hexOfDigest } from '../../../cluster/objects/records/images/image-name.ts';
+import { blobPath } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageBlob } from '../../../cluster/objects/records/images/stored-images.ts';
 import { hostArchitecture } from '../../host/architecture.ts';
 import { lazySnapshotter, manifestLayers } from '../images/missing-layers.ts';
@@ -49,7 +49,7 @@ async function runnableManifests(docker: Dockerode, id: string): Promise<unknown
 async function doubtfulLayers(docker: Dockerode, id: string, signal: AbortSignal): Promise<ImageBlob[]> {
   if (lazySnapshotter.test(textAt(await docker.info(), 'Driver'))) return [];
   const manifests = await runnableManifests(docker, id);
-  const paths = manifests.map((manifest) => `blobs/sha256/${hexOfDigest(textAt(manifest, 'ID'))}`);
+  const paths = manifests.map((manifest) => blobPath(textAt(manifest, 'ID')));
   const archive = addAbortSignal(signal, (await docker.getImage(id).get()) as Readable);
   const entries = extract();
   const layers: ImageBlob[] = [];

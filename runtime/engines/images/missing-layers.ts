@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
 import { listAt, numberAt, textAt } from '../../../cluster/objects/fields.ts';
 import type { RegistryCredential } from '../../../cluster/objects/kinds/docker-config.ts';
-import { hexOfDigest, isSha256 } from '../../../cluster/objects/records/images/image-name.ts';
+import { blobPath, isSha256 } from '../../../cluster/objects/records/images/image-name.ts';
 import type { ImageBlob } from '../../../cluster/objects/records/images/stored-images.ts';
 import { downloadBlob } from './registry-blobs.ts';
 import type { Endpoint } from './registry-blobs.ts';
@@ -64,7 +64,7 @@ export function manifestLayers(manifest: unknown): ImageBlob[] {
 function blobArchive({ digest, size }: ImageBlob, data: Chunks): Readable {
   const archive = pack();
   async function fill(): Promise<void> {
-    await pipeline(data, archive.entry({ name: `blobs/sha256/${hexOfDigest(digest)}`, size }));
+    await pipeline(data, archive.entry({ name: blobPath(digest), size }));
     archive.entry({ name: 'oci-layout' }, JSON.stringify({ imageLayoutVersion: '1.0.0' }));
     archive.entry({ name: 'index.json' }, JSON.stringify({ schemaVersion: 2, manifests: [] }));
     archive.finalize();

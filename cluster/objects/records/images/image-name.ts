@@ -40,3 +40,6 @@ export function shortName(full: string): string {
 export const isSha256 = (text: string): boolean => /^sha256:[0-9a-f]{64}$/.test(text);
 
 export const hexOfDigest = (digest: string): string => digest.slice(digest.indexOf(':') + 1);
+
+/** Where an OCI archive or folder keeps the blob. */
+export const blobPath = (digest: string): string => `blobs/sha256/${hexOfDigest(digest)}`;

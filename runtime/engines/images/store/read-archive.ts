@@ -4,7 +4,7 @@
 import { buffer } from 'node:stream/consumers';
 import { imageStoreLimits } from '../../../../cluster/limits/image-store.ts';
 import { at, fieldsOf, listAt, textAt } from '../../../../cluster/objects/fields.ts';
-import { hexOfDigest, isSha256 } from '../../../../cluster/objects/records/images/image-name.ts';
+import { blobPath, hexOfDigest, isSha256 } from '../../../../cluster/objects/records/images/image-name.ts';
 import { anyArchitecture } from '../../../../cluster/objects/records/images/stored-images.ts';
 import type { Build, ImageBlob } from '../../../../cluster/objects/records/images/stored-images.ts';
 import { compressionOf, decompressed, digestOf, verified } from './streams.ts';
@@ -46,8 +46,7 @@ interface Content {
 export async function readArchive(tar: TarFile, sizes: ReadonlyMap<string, number> = new Map()): Promise<Archive> {
   const contents = new Map<string, Content>();
   let manifests = 0;
-  const blobEntry = (digest: string): TarEntry | null =>
-    isSha256(digest) ? tar(`blobs/sha256/${hexOfDigest(digest)}`) : null;
+  const blobEntry = (digest: string): TarEntry | null => (isSha256(digest) ? tar(blobPath(digest)) : null);
 
   /** `layers` are in the configuration's order; null for one that the archive lacks. */
   async function buildOf(

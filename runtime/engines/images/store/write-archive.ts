@@ -6,7 +6,7 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
-import { fullName, hexOfDigest, parseImageName } from '../../../../cluster/objects/records/images/image-name.ts';
+import { blobPath, fullName, parseImageName } from '../../../../cluster/objects/records/images/image-name.ts';
 import { blobsOf } from '../../../../cluster/objects/records/images/stored-images.ts';
 import type { Build, ImageBlob } from '../../../../cluster/objects/records/images/stored-images.ts';
 import { digestOf } from './streams.ts';
@@ -39,8 +39,6 @@ export function writeArchive(
 /** The configuration, and the layers other than the lowest `reused`. */
 export const blobsAbove = (build: Build, reused: number): ImageBlob[] =>
   blobsOf([{ ...build, layers: build.layers.slice(reused) }]);
-
-export const blobPath = (digest: string): string => `blobs/sha256/${hexOfDigest(digest)}`;
 
 /** By path. */
 function listsOfContents(name: string, { config, layers }: Build): Record<string, unknown> {
